@@ -103,7 +103,7 @@ class PageAdmin:
     def serve(self, request: HttpRequest, view: View, **captured: Any) -> HttpResponseBase:
         """Run `view` if the user may view these pages. A POST must pass the CSRF check."""
 
-        def checked(request: HttpRequest) -> HttpResponseBase:
+        def checked_view(request: HttpRequest) -> HttpResponseBase:
             if not self.model_admin.has_view_or_change_permission(request):
                 raise PermissionDenied
             request.current_app = self.admin_site.name
@@ -117,11 +117,16 @@ class PageAdmin:
                 response.after_failure = after_failure
             return response
 
-        if problem := read_form(request, is_trusted=self.admin_site.has_permission(request)):
+        problem = read_form(request, is_trusted=self.admin_site.has_permission(request))
+        if problem:
             request.current_app = self.admin_site.name
-            # django-unfold's sidebar fails without a user.
-            sidebar = {"is_nav_sidebar_enabled": False}
-            return self.render(request, "problem", _("Not possible"), problem=problem, **sidebar)
+            return self.render(
+                request,
+                "problem",
+                _("Not possible"),
+                problem=problem,
+                is_nav_sidebar_enabled=False,  # django-unfold's sidebar fails without a user
+            )
         refusal = csrf_refusal(request)
         if refusal and not lacks_only_token(request):
             return refusal
@@ -129,13 +134,13 @@ class PageAdmin:
             renew_token(request)
             refusal = csrf_refusal(request)
         take_uploads(request)
-        is_whole = unseal(request)
+        is_decrypted = unseal(request)
         if request.POST and not self.admin_site.has_permission(request):
             return self._ask_to_send_again(request, problems.LOGGED_OUT)
-        if refusal or not is_whole:
+        if refusal or not is_decrypted:
             problem = problems.NEW_LOGIN if refusal else problems.LOST_SECRET
             return self._ask_to_send_again(request, problem)
-        return self.admin_site.admin_view(checked)(request)
+        return self.admin_site.admin_view(checked_view)(request)
 
     def _run(self, request: HttpRequest, view: View, captured: dict[str, Any]) -> HttpResponseBase:
         try:
@@ -209,12 +214,14 @@ class PageAdmin:
         """
         if not request.POST:
             show_notices(request)
+        status = problem.status if problem else HTTPStatus.OK
+        if not problem and "_resumed" in request.POST:
+            problem = problems.NOT_SAVED_YET
         state = {
             "tabs": self._tabs(request, to_approve),
             "attention": self.attention(),
-            "problem": problem or (problems.NOT_SAVED_YET if "_resumed" in request.POST else None),
+            "problem": problem,
         }
-        status = problem.status if problem else HTTPStatus.OK
         return self._page(request, template, title, {**state, **context}, status)
 
     def _page(
@@ -227,7 +234,8 @@ class PageAdmin:
     ) -> PageResponse:
         """Build the response with the parts of the layout that need no settings database."""
         query = self.list_query(request)
-        frame = {
+        form = context.get("form", context.get("starting"))
+        layout = {
             **self.admin_site.each_context(request),
             "title": title,
             "opts": self.opts,
@@ -236,28 +244,30 @@ class PageAdmin:
             # model's page.
             "site_has": {name: bool(self.entry(model)) for name, model in ENTRIES.items()},
             "breadcrumbs_are_a_list": django.VERSION >= (6, 1),  # as in the admin's own pages
-            "widget_media": media_of(
-                context.get("form", context.get("starting")), self.model_admin
-            ),
+            "widget_media": media_of(form, self.model_admin),
             "form_limits": limits_for_script(),
             "is_single_site": is_single_site(),
             "time_zone": timezone.get_current_timezone_name(),
             "and_list": f"&{urlencode({'list': query})}" if query else "",
         }
         path = f"raft_config/admin/{template}.html"
-        return PageResponse(request, path, {**frame, **context}, status=status)
+        return PageResponse(request, path, {**layout, **context}, status=status)
 
     def list_url(self, request: HttpRequest, name: str = "") -> str:
         """The URL of the settings list, with the user's filters and this setting's anchor."""
         query = self.list_query(request)
-        row = f"#row-{quote(name)}" if name else ""
         url = self.link(StoredValue, "changelist") or self.url("changelist")
-        return f"{url}{query and '?'}{query}{row}"
+        if query:
+            url += f"?{query}"
+        if name:
+            url += f"#row-{quote(name)}"
+        return url
 
     def list_query(self, request: HttpRequest) -> str:
         """The query string of the list's filters. The other pages receive it as `?list=`."""
-        is_list = request.path == self.link(StoredValue, "changelist")
-        return (request.GET if is_list else QueryDict(request.GET.get("list"))).urlencode()
+        if request.path == self.link(StoredValue, "changelist"):
+            return request.GET.urlencode()
+        return QueryDict(request.GET.get("list")).urlencode()
 
     def attention(self) -> Finding | None:
         """The problem of the cluster to show in the banner at the top of the page, if any."""
@@ -274,32 +284,37 @@ class PageAdmin:
             ScheduledChange: _("Scheduled"),
             Node: capfirst(str(CLUSTER_PAGE_NAME)),
         }
-        entries = [(self.entry(model), name) for model, name in names.items()]
-        in_index, in_list = self.link(Request, "changelist"), self.link(StoredValue, "requests")
-        is_request = request.path in (in_index, in_list)
-        if request.POST or not (is_request or request.path == self.url("changelist")):
+        # The list of requests has two URLs: its own entry in the index, and one below the settings.
+        index_url = self.link(Request, "changelist")
+        requests_url = self.link(StoredValue, "requests")
+        is_requests_page = request.path in (index_url, requests_url)
+        if request.POST or not (is_requests_page or request.path == self.url("changelist")):
             return []
-        tabs = [
-            Tab(entry.url("changelist"), name, entry.model is self.model and not is_request)
-            for entry, name in entries
-            if entry and entry.has_view_permission(request)
-        ]
-        if in_list and gate.is_in_use() and permissions.viewable(request.user):
+        tabs = []
+        for model, name in names.items():
+            entry = self.entry(model)
+            if entry and entry.has_view_permission(request):
+                is_here = entry.model is self.model and not is_requests_page
+                tabs.append(Tab(entry.url("changelist"), name, is_here))
+        if requests_url and gate.is_in_use() and permissions.viewable(request.user):
             if to_approve is None:
                 to_approve = len(requests.waiting_for(request.user, requests.open_requests()))
-            tabs.insert(1, Tab(in_index or in_list, _("Requests"), is_request, to_approve))
+            url = index_url or requests_url
+            tabs.insert(1, Tab(url, _("Requests"), is_here=is_requests_page, waiting=to_approve))
         return tabs
 
     def _breadcrumbs(self, request: HttpRequest) -> list[tuple[str, str]]:
         """The URL and title of each page above this one."""
-        site, app = self.admin_site.name, apps.get_app_config(self.opts.app_label)
-        above = [
+        site = self.admin_site.name
+        app = apps.get_app_config(self.opts.app_label)
+        breadcrumbs = [
             (reverse(f"{site}:index"), _("Home")),
             (reverse(f"{site}:app_list", args=[app.label]), str(app.verbose_name)),
-            (self.url("changelist"), capfirst(str(self.opts.verbose_name_plural))),
         ]
-        is_above = request.path != above[-1][0] or request.POST
-        return above if is_above else above[:-1]
+        list_url = self.url("changelist")
+        if request.path != list_url or request.POST:
+            breadcrumbs.append((list_url, capfirst(str(self.opts.verbose_name_plural))))
+        return breadcrumbs
 
 
 def _carried_fields(
@@ -310,12 +325,12 @@ def _carried_fields(
     If the fields are too large, uploads are dropped and the problem says to choose them again.
     """
     fields = fields_of(request.POST)
-    is_stranger = request.user.is_anonymous
-    typed = list(sealed(fields, all_values=is_stranger))
+    is_anonymous = request.user.is_anonymous
+    typed = list(sealed(fields, all_values=is_anonymous))
     if fits(typed):
         return typed, problem
-    rest = [field for field in fields if not is_upload(field[1])]
-    return list(sealed(rest, all_values=is_stranger)), lost_files(problem)
+    without_uploads = [(name, value) for name, value in fields if not is_upload(value)]
+    return list(sealed(without_uploads, all_values=is_anonymous)), lost_files(problem)
 
 
 def _form_after_failure(request: HttpRequest, *, may_be_stored: bool) -> dict[str, Any]:

@@ -35,12 +35,11 @@ Fields = Iterable[tuple[str, str]]
 
 def fields_of(posted: QueryDict) -> list[tuple[str, str]]:
     """The posted fields, except the CSRF token and buttons (names that start with "_")."""
-    return [
-        (name, value)
-        for name, values in posted.lists()
-        if name != "csrfmiddlewaretoken" and not name.startswith("_")
-        for value in values
-    ]
+    fields: list[tuple[str, str]] = []
+    for name, values in posted.lists():
+        if name != "csrfmiddlewaretoken" and not name.startswith("_"):
+            fields.extend((name, value) for value in values)
+    return fields
 
 
 def sealed(fields: Fields, *, all_values: bool = False) -> Iterator[tuple[str, str]]:
@@ -69,20 +68,23 @@ def unseal(request: HttpRequest) -> bool:
 
     Return False if a field cannot be decrypted.
     """
-    posted, is_whole = request.POST.copy(), True
+    posted = request.POST.copy()
+    is_decrypted = True
     for key in request.POST:
+        if not key.startswith(SEALED):
+            continue
         name = key.removeprefix(SEALED)
-        for token in posted.pop(key) if key != name else ():
+        for token in posted.pop(key):
             try:
-                owner, _, value = _opened(token).partition("\n")
+                sealed_name, _, value = _opened(token).partition("\n")
             except (SchemaError, ValueError):
-                owner = value = ""
-            if owner != name:
-                is_whole = False
+                sealed_name = value = ""
+            if sealed_name != name:
+                is_decrypted = False
             elif not request.POST.get(name):
                 posted.appendlist(name, value)
     request.POST = posted  # type: ignore[assignment]
-    return is_whole
+    return is_decrypted
 
 
 def _opened(token: str) -> str:

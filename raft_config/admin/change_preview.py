@@ -56,22 +56,28 @@ class EffectsInWords:
         times: Sequence[object],
     ) -> None:
         """`times` holds the start and the end of the change."""
-        self.consequences, self.is_temporary = list(consequences), bool(times[1])
-        if any(times) and (problem := missing_driver()):
-            self.consequences.append(Consequence(ConsequenceKind.NOT_ON_TIME, "", problem))
+        self.consequences = list(consequences)
+        self.is_temporary = bool(times[1])
+        if any(times) and (warning := missing_driver()):
+            self.consequences.append(Consequence(ConsequenceKind.NOT_ON_TIME, "", warning))
         self.texts = {difference.name: difference.new for difference in differences}
         """The new encoded values by name, None for a reset."""
-        self.replaced = {
-            name: old if old and declared()[name].can_decode(old) else None
-            for name, old, _new in differences
-        }
+        self.replaced: dict[str, str | None] = {}
         """The encoded values that the change will replace; None where the default applies."""
+        for name, old, _new in differences:
+            if old and declared()[name].can_decode(old):
+                self.replaced[name] = old
+            else:
+                self.replaced[name] = None
 
     @property
     def warnings(self) -> list[str]:
         """The warnings, except the one about a muted node, which `SavingView.report` adds."""
-        found = (one for one in self.consequences if one.kind is not ConsequenceKind.MUTED)
-        return [one.text for one in found if one.is_warning]
+        return [
+            consequence.text
+            for consequence in self.consequences
+            if consequence.kind is not ConsequenceKind.MUTED and consequence.is_warning
+        ]
 
     def lines(self) -> list[str]:
         """The first changes, such as "FEE 4.90 → 5.90"; secrets are masked."""
@@ -90,22 +96,32 @@ class EffectsInWords:
 
     def sentence(self) -> str:
         """The consequences other than warnings; "" for a permanent change that applies at once."""
-        timelines = [one.timeline for one in self.consequences if one.timeline]
+        timelines = [
+            consequence.timeline for consequence in self.consequences if consequence.timeline
+        ]
         # If nothing else is scheduled, the period and the value that returns afterwards already
         # describe the whole timeline.
-        is_involved = any(line.plans[1:] and line.spans[1:] for line in timelines)
-        left_out = _IN_TIMELINE if is_involved else {ConsequenceKind.TIMELINE}
-        return " ".join(
-            one.text
-            for one in self.consequences
-            if not (one.is_warning or one.kind in left_out or one.kind is ConsequenceKind.CANCELS)
-            if not one.timeline or one.bar
+        needs_timeline = any(
+            len(timeline.plans) > 1 and len(timeline.spans) > 1 for timeline in timelines
         )
+        left_out = _IN_TIMELINE if needs_timeline else {ConsequenceKind.TIMELINE}
+        sentences = []
+        for consequence in without_replaced(self.consequences):
+            if consequence.is_warning or consequence.kind in left_out:
+                continue
+            if consequence.timeline and not consequence.bar:
+                continue
+            sentences.append(consequence.text)
+        return " ".join(sentences)
 
 
 def without_replaced(consequences: Iterable[Consequence]) -> list[Consequence]:
     """Omit the notes about cancelled scheduled changes: the author knows what is replaced."""
-    return [one for one in consequences if one.kind is not ConsequenceKind.CANCELS]
+    return [
+        consequence
+        for consequence in consequences
+        if consequence.kind is not ConsequenceKind.CANCELS
+    ]
 
 
 def said_once(consequences: Sequence[Consequence]) -> list[Consequence]:
@@ -113,17 +129,24 @@ def said_once(consequences: Sequence[Consequence]) -> list[Consequence]:
 
     A timeline bar replaces the sentences that say the same, and all overlaps share one warning.
     """
-    bars = [one.bar for one in consequences if one.timeline]
-    has_all = bars and all(0 < len(bar) < MAX_SPANS for bar in bars)
-    overlaps = [one for one in consequences if one.kind in OF_OVERLAPS]
-    shown = [
-        replace(one, text=label_of(one.name) if bars[1:] else "") if one.timeline else one
-        for one in consequences
-        if not (one.kind in OF_OVERLAPS or (has_all and one.kind in _IN_TIMELINE))
-        if not one.timeline or one.bar
-    ]
-    text = " ".join(one.text for one in overlaps)
-    return shown + [replace(one, text=text) for one in overlaps[:1]]
+    bars = [consequence.bar for consequence in consequences if consequence.timeline]
+    bars_are_complete = bool(bars) and all(0 < len(bar) < MAX_SPANS for bar in bars)
+    shown = []
+    overlaps = []
+    for consequence in consequences:
+        if consequence.kind in OF_OVERLAPS:
+            overlaps.append(consequence)
+        elif bars_are_complete and consequence.kind in _IN_TIMELINE:
+            continue
+        elif not consequence.timeline:
+            shown.append(consequence)
+        elif consequence.bar:
+            caption = label_of(consequence.name) if len(bars) > 1 else ""
+            shown.append(replace(consequence, text=caption))
+    if overlaps:
+        text = " ".join(overlap.text for overlap in overlaps)
+        shown.append(replace(overlaps[0], text=text))
+    return shown
 
 
 class ChangePreview(EffectsInWords):
@@ -132,14 +155,19 @@ class ChangePreview(EffectsInWords):
     def __init__(
         self, plan: ChangePlan, period: Period, stored: Mapping[str, Value], user: object
     ) -> None:
-        self.plan, self.period = replace(plan, **period._asdict()), period
-        super().__init__(*self.plan.effects(user, WORDING, Present(stored)), period)
+        self.plan = replace(plan, **period._asdict())
+        self.period = period
+        differences, consequences = self.plan.effects(user, WORDING, Present(stored))
+        super().__init__(differences, consequences, period)
 
     @property
     def is_scheduled_already(self) -> bool:
         """Whether saving would only duplicate an existing scheduled change."""
-        kind = ConsequenceKind.STILL_SCHEDULED
-        repeated = {one.name for one in self.consequences if one.kind is kind}
+        repeated = {
+            consequence.name
+            for consequence in self.consequences
+            if consequence.kind is ConsequenceKind.STILL_SCHEDULED
+        }
         return not isinstance(self.plan, Replacement) and repeated == set(self.plan.names)
 
     def steps(self) -> list[Step]:
@@ -150,7 +178,9 @@ class ChangePreview(EffectsInWords):
 
 
 def _line(name: str, old_text: str | None, new_text: str | None, *, is_temporary: bool) -> str:
-    old, new, label = state_in(name, old_text), state_in(name, new_text), label_of(name)
+    old = state_in(name, old_text)
+    new = state_in(name, new_text)
+    label = label_of(name)
     if new.is_off and not old.is_off:
         if declared()[name].is_flag:
             return _("%s is switched off for everybody") % label
@@ -175,9 +205,9 @@ def missing_driver() -> str:
     """A warning if nothing would apply a scheduled change on time, else ""."""
     if get_config().is_single_and_web_driven:
         return ""
-    here = status.read()
-    applies_them = here.role == Leader.name or len(here.members) == 1
-    if here.is_driven or not applies_them:
+    node_status = status.read()
+    applies_schedule = node_status.role == Leader.name or len(node_status.members) == 1
+    if node_status.is_driven or not applies_schedule:
         return ""
     return _(
         "No driver is running for this node, so scheduled changes wait for the next change by "

@@ -112,7 +112,8 @@ class Step:
             return [Part(SAME, self.old)], [Part(SAME, self.new)]
         parts = difference(self.old, self.new)
         old = [part for part in parts if part.kind != NEW]
-        return old, [part for part in parts if part.kind != OLD]
+        new = [part for part in parts if part.kind != OLD]
+        return old, new
 
     @property
     def cells(self) -> tuple[list[Part], list[Part]]:
@@ -120,9 +121,12 @@ class Step:
 
         def cell(parts: list[Part], text: str | None) -> list[Part]:
             state = state_in(self.name, text)
-            return [Part(SAME, PLAIN.served(state))] if state.is_off and state.setting else parts
+            if state.is_off and state.setting:
+                return [Part(SAME, PLAIN.served(state))]
+            return parts
 
-        (old, new), (old_text, new_text) = self.columns, self.texts
+        old, new = self.columns
+        old_text, new_text = self.texts
         return cell(old, old_text), cell(new, new_text)
 
     @property
@@ -137,7 +141,8 @@ class Step:
     @property
     def short_new(self) -> list[Part]:
         """The new value for a list, with differences marked: two long values may begin alike."""
-        return list(shortened([Part(NEW, self.new)] if self.has_rules else self.columns[1]))
+        parts = [Part(NEW, self.new)] if self.has_rules else self.columns[1]
+        return list(shortened(parts))
 
     @property
     def marked(self) -> str:
@@ -239,37 +244,42 @@ def request_rows(
 ) -> Iterator[RequestRow]:
     """One row per event about settings that the user may see. `only` limits the settings."""
     for index, request in events:
-        names = [n for n in requests.visible_names(user, request) if only is None or n in only]
-        if names:
-            yield RequestRow(
-                "request",
-                index,
-                author_of(request.answer or request.note),
-                [step_of(n, None, request.texts[n]) for n in names if n in request.texts],
-                number=request.number,
-                status=requests.status_in_words(request),
-                effect=requests.effect_in_words(request, names, with_zone),
-                is_answered=request.answer is not None,
-            )
+        names = requests.visible_names(user, request)
+        if only is not None:
+            names = [name for name in names if name in only]
+        if not names:
+            continue
+        yield RequestRow(
+            kind="request",
+            index=index,
+            author=author_of(request.answer or request.note),
+            steps=[
+                step_of(name, None, request.texts[name]) for name in names if name in request.texts
+            ],
+            number=request.number,
+            status=requests.status_in_words(request),
+            effect=requests.effect_in_words(request, names, with_zone),
+            is_answered=request.answer is not None,
+        )
 
 
 def made_rows(
-    found: Iterable[records.Change], user: Any, plans: Iterable[Plan]
+    history: Iterable[records.Change], user: Any, plans: Iterable[Plan]
 ) -> Iterator[ChangeRow]:
-    """One row per log entry in `found`. `plans` holds what those entries scheduled."""
+    """One row per log entry in `history`. `plans` holds what those entries scheduled."""
     changeable = permissions.changeable(user)
     too_late = {plan.index for plan in plans if is_too_late_to_undo(plan)}
-    for index, group in groupby(found, key=lambda change: change.index):
+    for index, group in groupby(history, key=lambda change: change.index):
         changes = list(group)
         may_change = any(change.name in changeable for change in changes)
         # Undoing the end of a temporary value would make that value permanent.
         is_end = changes[0].origin == Origin.EXPIRY
         yield ChangeRow(
-            "made",
-            index,
-            author_of(changes[0].note, changes[0].name),
-            [step_of(change.name, change.old, change.new) for change in changes[:MAX_STEPS]],
-            may_change,
+            kind="made",
+            index=index,
+            author=author_of(changes[0].note, changes[0].name),
+            steps=[step_of(change.name, change.old, change.new) for change in changes[:MAX_STEPS]],
+            may_change=may_change,
             more=len(changes[MAX_STEPS:]),
             can_undo=may_change and not is_end and index not in too_late,
         )
@@ -278,20 +288,20 @@ def made_rows(
 def planning_rows(plans: Iterable[Plan], user: Any) -> Iterator[ChangeRow]:
     """One row for each entry that scheduled a change or cancelled one."""
     present = records.whole_state()
-    pending = {
-        schedule_id: values
-        for schedule_id, row in present.scheduled.items()
-        if (values := present.still_wanted(row))
-    }
+    pending = {}
+    for schedule_id, row in present.scheduled.items():
+        values = present.still_wanted(row)
+        if values:
+            pending[schedule_id] = values
     for plan in plans:
         yield ChangeRow(
-            "cancelled" if plan.is_cancelled else "planned",
-            plan.index,
-            author_of(plan.note),
-            [step_of(name, None, text) for name, text in sorted(plan.values.items())],
-            permissions.may_change_all(user, pending.get(plan.index, ())),
-            moment(plan.apply_at),
-            moment(plan.expires_at),
+            kind="cancelled" if plan.is_cancelled else "planned",
+            index=plan.index,
+            author=author_of(plan.note),
+            steps=[step_of(name, None, text) for name, text in sorted(plan.values.items())],
+            may_change=permissions.may_change_all(user, pending.get(plan.index, ())),
+            starts_at=moment(plan.apply_at),
+            ends_at=moment(plan.expires_at),
             is_pending=plan.index in pending,
             is_edit=bool(plan.replaced),
             can_undo=_is_undoable(plan, present, user),
@@ -299,7 +309,8 @@ def planning_rows(plans: Iterable[Plan], user: Any) -> Iterator[ChangeRow]:
 
 
 def _is_undoable(plan: Plan, present: State, user: Any) -> bool:
-    names = records.under_present_names({n: None for row in plan.replaced for n in row.values})
+    replaced = {name: None for row in plan.replaced for name in row.values}
+    names = records.under_present_names(replaced)
     if not names or is_too_late_to_undo(plan):
         return False
     return permissions.may_change_all(user, names) and can_come_back(plan, present)
@@ -307,34 +318,53 @@ def _is_undoable(plan: Plan, present: State, user: Any) -> bool:
 
 def scheduled_rows(stored: Mapping[str, Value], user: Any) -> list[ChangeRow]:
     """One row per pending change: running temporary values first, then scheduled changes."""
-    visible, rows = permissions.visible_names(user), []
-    state = State(dict(stored), {}, {row.schedule_id: row for row in records.scheduled()})
+    visible = permissions.visible_names(user)
+    scheduled = {row.schedule_id: row for row in records.scheduled()}
+    state = State(dict(stored), {}, scheduled)
+    rows = []
     for firing in forecast(stored, state.scheduled.values(), get_node().clock()):
         row = firing.scheduled
         names = sorted(name for name in firing.texts if visible is None or name in visible)
         if not (names and firing.is_pending):
             continue
-        kind: RowKind = "planned"
-        texts, start, end = dict(firing.texts), moment(row.apply_at), moment(row.expires_at)
-        texts |= {name: (texts[name][0], row.values[name]) for name in firing.waiting}
+        texts = dict(firing.texts)
+        for name in firing.waiting:
+            old_text, _new_text = texts[name]
+            texts[name] = (old_text, row.values[name])
+        kind: RowKind
         if firing.is_end:
             is_in_force = any(state.index_of(name) == row.schedule_id for name in names)
-            kind, start, end = "running" if is_in_force else "interrupted", None, start
+            kind = "running" if is_in_force else "interrupted"
+            start, end = None, moment(row.apply_at)
             texts = {name: (row.values[name], state.temporary_text(row, name)) for name in names}
+        else:
+            kind = "planned"
+            start, end = moment(row.apply_at), moment(row.expires_at)
         steps = [replace(coming_step(name, *texts[name]), is_temporary=bool(end)) for name in names]
-        author, may_change = author_of(row.note), permissions.may_change_all(user, row.values)
-        what = kind, row.schedule_id, author, steps, may_change, start, end
-        rows.append(ChangeRow(*what, is_pending=True))
+        rows.append(
+            ChangeRow(
+                kind=kind,
+                index=row.schedule_id,
+                author=author_of(row.note),
+                steps=steps,
+                may_change=permissions.may_change_all(user, row.values),
+                starts_at=start,
+                ends_at=end,
+                is_pending=True,
+            )
+        )
     return sorted(rows, key=lambda row: row.kind == "planned")
 
 
 def stored_values() -> dict[str, Value]:
     """The stored values by the current names of their settings."""
     stored = get_node().storage.values()
-    former = {name: stored_name_of(name, stored) for name in present_names().values()}
-    return stored | {
-        name: stored[old_name] for name, old_name in former.items() if old_name is not None
-    }
+    renamed = {}
+    for name in present_names().values():
+        stored_name = stored_name_of(name, stored)
+        if stored_name is not None:
+            renamed[name] = stored[stored_name]
+    return stored | renamed
 
 
 def author_of(note: Note, changed_name: str = "") -> Author:
@@ -351,7 +381,9 @@ def value_display(setting: Setting[Any], value: object) -> str:
     """A value in the list. An empty secret is shown as empty, because it still has to be set."""
     if isinstance(value, StoredFile):
         return file_preview(value)
-    return display(setting, value if value or not setting.is_secret else None)
+    if not value and setting.is_secret:
+        return display(setting, None)
+    return display(setting, value)
 
 
 def step_of(name: str, old: str | None, new: str | None) -> Step:

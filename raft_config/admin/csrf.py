@@ -50,9 +50,13 @@ class Continuation:
         return is_sent and getattr(page, "accepts_continuation", False)
 
     def set_cookie(self, response: HttpResponse) -> None:
-        path, secure = escape_uri_path(self.request.path), self.request.is_secure()
         response.set_cookie(
-            COOKIE, self.key, path=path, secure=secure, httponly=True, samesite="Lax"
+            COOKIE,
+            self.key,
+            path=escape_uri_path(self.request.path),
+            secure=self.request.is_secure(),
+            httponly=True,
+            samesite="Lax",
         )
 
 
@@ -77,7 +81,8 @@ def csrf_refusal(request: HttpRequest) -> HttpResponse | None:
 
 def lacks_only_token(request: HttpRequest) -> bool:
     """Whether a rejected form would pass with the current token, so its origin is this site."""
-    token, renewed = get_token(request), copy(request)
+    token = get_token(request)
+    renewed = copy(request)
     renewed.COOKIES = {**request.COOKIES, settings.CSRF_COOKIE_NAME: request.META["CSRF_COOKIE"]}
     renewed.POST = QueryDict(f"csrfmiddlewaretoken={token}")
     return bool(request.POST) and csrf_refusal(renewed) is None

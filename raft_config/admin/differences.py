@@ -38,8 +38,9 @@ class HtmlStyle(Style):
         return format_html("{} {} {}", old, format_html(ARROW, _("to")), new)
 
     def by_word(self, parts: list[Part]) -> str:
-        marked = "".join(
-            format_html(MARKS[part.kind], part.text) + (" " if part.kind == OLD else "")
-            for part in shortened(parts)
-        )
+        marked = ""
+        for part in shortened(parts):
+            marked += format_html(MARKS[part.kind], part.text)
+            if part.kind == OLD:
+                marked += " "
         return format_html("<bdi>{}</bdi>", SafeString(marked))

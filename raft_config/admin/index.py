@@ -29,14 +29,15 @@ class ReadOnlyAdmin(ModelAdmin):
 
     def url(self, name: str, **captured: Any) -> str:
         """The URL of the page that was given this `name` in `routes`."""
-        full = f"{self.admin_site.name}:{self.opts.app_label}_{self.opts.model_name}_{name}"
-        return reverse(full, kwargs=captured, current_app=self.admin_site.name)
+        view_name = f"{self.admin_site.name}:{self.opts.app_label}_{self.opts.model_name}_{name}"
+        return reverse(view_name, kwargs=captured, current_app=self.admin_site.name)
 
     def entry(self, model: type[models.Model]) -> ReadOnlyAdmin | None:
         """Our ModelAdmin for `model`, or None if the project has unregistered or replaced it."""
-        site = self.admin_site
-        found = site.get_model_admin(model) if site.is_registered(model) else None
-        return found if isinstance(found, ReadOnlyAdmin) else None
+        if not self.admin_site.is_registered(model):
+            return None
+        model_admin = self.admin_site.get_model_admin(model)
+        return model_admin if isinstance(model_admin, ReadOnlyAdmin) else None
 
     def link(self, model: type[models.Model], name: str, **captured: Any) -> str:
         """The URL of another model's page, or "" if its pages are not on this admin site."""

@@ -52,15 +52,21 @@ def _djangos_limit() -> Limit:
 
 def _own_limit() -> Limit:
     """The limit for a form without files. It is never lower than the site's own limit."""
-    own = MAX_FIELDS, VALUES_IN_A_FORM * get_config().timing.max_command_bytes
-    pairs = zip(_djangos_limit(), own, strict=True)
-    return Limit(*(usual and max(usual, ours) for usual, ours in pairs))
+    own_bytes = VALUES_IN_A_FORM * get_config().timing.max_command_bytes
+    max_fields, max_bytes = _djangos_limit()
+    if max_fields:
+        max_fields = max(max_fields, MAX_FIELDS)
+    if max_bytes:
+        max_bytes = max(max_bytes, own_bytes)
+    return Limit(max_fields, max_bytes)
 
 
 def limits_for_script() -> str:
     """The limits as JSON. admin.js blocks an oversized form, so that its input is not lost."""
     limits = {"plain": _own_limit(), "multipart": _djangos_limit()}
-    return json.dumps({key: {**it._asdict(), "message": it.message} for key, it in limits.items()})
+    return json.dumps(
+        {key: {**limit._asdict(), "message": limit.message} for key, limit in limits.items()}
+    )
 
 
 def read_form(request: HttpRequest, *, is_trusted: bool) -> PageProblem | None:
@@ -68,9 +74,12 @@ def read_form(request: HttpRequest, *, is_trusted: bool) -> PageProblem | None:
     try:
         request.POST  # noqa: B018 - Django parses it now
     except (RequestDataTooBig, TooManyFieldsSent):
-        is_ours = is_trusted and request.content_type == _PLAIN
-        limit = _own_limit() if is_ours else _djangos_limit()
-        posted = _parsed(request, limit) if is_ours else None
+        if is_trusted and request.content_type == _PLAIN:
+            limit = _own_limit()
+            posted = _parsed(request, limit)
+        else:
+            limit = _djangos_limit()
+            posted = None
         give_up_form(request)
         if posted is None:
             advice = _("Go back: your browser should still have what you typed.")
@@ -81,7 +90,10 @@ def read_form(request: HttpRequest, *, is_trusted: bool) -> PageProblem | None:
 
 def _parsed(request: HttpRequest, limit: Limit) -> QueryDict | None:
     body = request.read() if limit.bytes is None else request.read(limit.bytes + 1)
-    if len(body) > (limit.bytes or len(body)) or body.count(b"&") >= (limit.fields or len(body)):
+    if limit.bytes and len(body) > limit.bytes:
+        return None
+    max_fields = limit.fields or len(body)
+    if body.count(b"&") >= max_fields:
         return None
     posted = QueryDict(mutable=True)
     for name, value in parse_qsl(body.decode(errors="replace"), keep_blank_values=True):

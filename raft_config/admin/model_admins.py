@@ -52,7 +52,9 @@ class Route(NamedTuple):
 
 DJANGO_ROUTES: Final = {
     "add": "add/",
-    **{name: f"<path:object_id>/{name}/" for name in ("change", "delete", "history")},
+    "change": "<path:object_id>/change/",
+    "delete": "<path:object_id>/delete/",
+    "history": "<path:object_id>/history/",
 }
 
 
@@ -71,17 +73,18 @@ class RoutedAdmin(ReadOnlyAdmin):
     def get_urls(self) -> list[URLPattern]:
         prefix = f"{self.opts.app_label}_{self.opts.model_name}"
         routes = (Route("", "changelist", "page"), *self.routes)
-        own = [
-            path(pattern, self._view(method or name), arguments or {}, name=f"{prefix}_{name}")
-            for pattern, name, method, arguments in routes
-        ]
+        urls = []
+        for route in routes:
+            view = self._view(route.method or route.name)
+            arguments = route.arguments or {}
+            urls.append(path(route.pattern, view, arguments, name=f"{prefix}_{route.name}"))
         # Django documents these names for every ModelAdmin, and other packages reverse them.
         forbidden = exempt_from_atomic_requests(self.admin_site.admin_view(_forbidden))
-        return own + [
-            path(pattern, forbidden, name=f"{prefix}_{name}")
-            for name, pattern in DJANGO_ROUTES.items()
-            if all(route.name != name for route in routes)
-        ]
+        own_names = {route.name for route in routes}
+        for name, pattern in DJANGO_ROUTES.items():
+            if name not in own_names:
+                urls.append(path(pattern, forbidden, name=f"{prefix}_{name}"))
+        return urls
 
     def _view(self, method: str) -> Callable[..., HttpResponseBase]:
         @exempt_from_atomic_requests

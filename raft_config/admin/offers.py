@@ -59,37 +59,45 @@ def readings_of(preview: ChangePreview, stored: Mapping[str, Value], user: objec
     corrected = ChangePreview(correction, preview.period, stored, user)
     return [
         Offer(
-            CORRECT,
-            _("Correct it"),
-            correction,
-            _("The present value ends now, and does not come back."),
-            said_once(without_replaced(corrected.consequences)),
+            key=CORRECT,
+            label=_("Correct it"),
+            plan=correction,
+            explanation=_("The present value ends now, and does not come back."),
+            consequences=said_once(without_replaced(corrected.consequences)),
         ),
         Offer(
-            INTERRUPT,
-            _("Interrupt it"),
-            preview.plan,
-            _("The present value comes back afterwards, until its own end."),
-            said_once(without_replaced(preview.consequences)),
+            key=INTERRUPT,
+            label=_("Interrupt it"),
+            plan=preview.plan,
+            explanation=_("The present value comes back afterwards, until its own end."),
+            consequences=said_once(without_replaced(preview.consequences)),
         ),
     ]
 
 
 def offers_for(preview: ChangePreview) -> list[Offer]:
     """The offers to start after a conflicting temporary value, or replace scheduled changes."""
-    plan, clashes, offers = preview.plan, preview.clashes, []
+    plan = preview.plan
+    clashes = preview.clashes
+    offers = []
     ends = [clash.plan.until for clash in clashes if clash.plan.until]
     if ends and plan.apply_at and not plan.expires_at:
-        label = _("Save, and begin when the temporary value ends (%s)") % WORDING.time(max(ends))
-        later = replace(plan, apply_at=datetime_of(max(ends)))
-        offers.append(Offer(f"after {max(ends)}", label, later))
+        last_end = max(ends)
+        label = _("Save, and begin when the temporary value ends (%s)") % WORDING.time(last_end)
+        later = replace(plan, apply_at=datetime_of(last_end))
+        offers.append(Offer(f"after {last_end}", label, later))
     rivals = {schedule_id for clash in clashes for schedule_id in clash.rivals}
+    if not rivals:
+        return offers
+    rows = [row for row in history.scheduled() if row.schedule_id in rivals]
     # Do not offer to replace a scheduled change that includes other settings: their changes would
     # be lost too.
-    rows = [row for row in history.scheduled() if row.schedule_id in rivals] if rivals else []
-    if ids := [row.schedule_id for row in rows if row.values.keys() <= {*plan.names}]:
+    schedule_ids = [row.schedule_id for row in rows if row.values.keys() <= set(plan.names)]
+    if schedule_ids:
         label = ngettext(
-            "Save, and replace the other plan", "Save, and replace the other plans", len(ids)
+            "Save, and replace the other plan",
+            "Save, and replace the other plans",
+            len(schedule_ids),
         )
-        offers.append(Offer(f"replace {ids}", label, Replacement.of(plan, ids)))
+        offers.append(Offer(f"replace {schedule_ids}", label, Replacement.of(plan, schedule_ids)))
     return offers

@@ -139,9 +139,12 @@ def error_page_if_forgotten() -> Iterator[None]:
     try:
         yield
     except HistoryUnavailableError as error:
-        is_old = error.index < error.oldest_index
-        headline = _("This is older than the history.") if is_old else _("There is no such entry.")
-        status = HTTPStatus.GONE if is_old else HTTPStatus.NOT_FOUND
+        if error.index < error.oldest_index:
+            headline = _("This is older than the history.")
+            status = HTTPStatus.GONE
+        else:
+            headline = _("There is no such entry.")
+            status = HTTPStatus.NOT_FOUND
         advice = _("Choose a point between index %(oldest)d and index %(newest)d.") % {
             "oldest": error.oldest_index,
             "newest": error.newest_index,

@@ -98,10 +98,10 @@ class SavingView:
 
     def review_of(self, names: Sequence[str]) -> Review | None:
         """None unless one of these settings is declared with `review` or `approval`."""
+        if not self.asks_for_reason:
+            return None
         settings = filter(None, map(setting_of, names))
-        if not (
-            self.asks_for_reason and any(setting.review or setting.approval for setting in settings)
-        ):
+        if not any(setting.review or setting.approval for setting in settings):
             return None
         waiting = gate.needing_approval(names)
         may_skip = bool(waiting) and permissions.may_skip_approval(self.request.user)
@@ -138,7 +138,8 @@ class SavingView:
         is_emergency = WITHOUT_APPROVAL in self.request.POST
         if is_emergency and not permissions.may_skip_approval(self.request.user):
             raise PermissionDenied
-        comment, request_id = self.form.cleaned_data["comment"], self.fixed_request_id or request_id
+        comment = self.form.cleaned_data["comment"]
+        request_id = self.fixed_request_id or request_id
         author = Author(self.request.user, comment, self.origin, request_id)
         try:
             with (
@@ -149,8 +150,8 @@ class SavingView:
         except (RaftConfigError, ValidationError) as error:
             return self.refused(error)
         if not (outcome.waiting or outcome.is_retry):
-            user, changed = username_of(self.request.user), ", ".join(names)
-            logger.info("User %.300r changed %s at index %d", user, changed, outcome.index)
+            user = username_of(self.request.user)
+            logger.info("User %.300r changed %s at index %d", user, ", ".join(names), outcome.index)
         try:
             return self.report(outcome, names)
         except DatabaseFailure:
@@ -176,8 +177,10 @@ class SavingView:
     def report(self, outcome: Outcome, names: Sequence[str]) -> HttpResponseBase:
         forget(self.request)
         if waiting := outcome.waiting:
-            text = _("Nothing is changed yet: a second person has to approve your request.")
-            text = localized_message(waiting) if waiting.is_repeated else text
+            if waiting.is_repeated:
+                text = localized_message(waiting)
+            else:
+                text = _("Nothing is changed yet: a second person has to approve your request.")
             url = self.page.link(StoredValue, "request", number=waiting.number)
             messages.warning(self.request, _with_link(text, url, _("Request %d") % waiting.number))
         elif outcome.is_retry and (changed := outcome.changed_since):
@@ -196,31 +199,41 @@ class SavingView:
         if not outcome.names:
             messages.info(self.request, _("The settings already have these values."))
             return
-        undo = _("Undo")
-        if cancelled := outcome.cancelled:
-            for consequence in outcome.consequences:
-                if consequence.kind is ConsequenceKind.STILL_SCHEDULED:
-                    messages.warning(self.request, consequence.text)
-            url = self.undo_url(outcome)
-            text = _("The value of %s is no longer temporary.")
-            text = _("Cancelled the scheduled change of %s.") if cancelled.apply_at else text
-            messages.success(
-                self.request, _with_link(text % labels_of(outcome.names), url, undo, is_undo=True)
-            )
+        if outcome.cancelled:
+            self._report_cancelled(outcome, was_scheduled=bool(outcome.cancelled.apply_at))
             return
-        effects, text = self.warn(outcome), _("Saved: %s.")
-        if outcome.apply_at and not (outcome.planned and outcome.planned.replaced):
-            text, undo = _("Scheduled: %s."), _("Cancel")
-            url = self.page.link(ScheduledChange, "cancel", schedule_id=outcome.index)
-        else:
+        effects = self.warn(outcome)
+        link_label = _("Undo")
+        url: str | None
+        if not outcome.apply_at:
+            text = _("Saved: %s.")
             url = self.undo_url(outcome)
-            if outcome.apply_at:
-                text = _("Scheduled in place of the earlier plan: %s.")
+        elif outcome.planned and outcome.planned.replaced:
+            text = _("Scheduled in place of the earlier plan: %s.")
+            url = self.undo_url(outcome)
+        else:
+            text = _("Scheduled: %s.")
+            link_label = _("Cancel")
+            url = self.page.link(ScheduledChange, "cancel", schedule_id=outcome.index)
         if url and (query := self.page.list_query(self.request)):
             url += f"?{urlencode({'list': query})}"
         # A value may end with a full stop of its own.
-        saved = f"{text % '; '.join(effects.lines()).removesuffix('.')} {self.effect(effects)}"
-        messages.success(self.request, _with_link(saved.strip(), url, undo, is_undo=True))
+        changes = "; ".join(effects.lines()).removesuffix(".")
+        message = f"{text % changes} {self.effect(effects)}".strip()
+        messages.success(self.request, _with_link(message, url, link_label, is_undo=True))
+
+    def _report_cancelled(self, outcome: Outcome, *, was_scheduled: bool) -> None:
+        """Report that a scheduled change, or else the end of a temporary value, was cancelled."""
+        for consequence in outcome.consequences:
+            if consequence.kind is ConsequenceKind.STILL_SCHEDULED:
+                messages.warning(self.request, consequence.text)
+        url = self.undo_url(outcome)
+        if was_scheduled:
+            text = _("Cancelled the scheduled change of %s.")
+        else:
+            text = _("The value of %s is no longer temporary.")
+        message = text % labels_of(outcome.names)
+        messages.success(self.request, _with_link(message, url, _("Undo"), is_undo=True))
 
     def undo_url(self, outcome: Outcome) -> str | None:
         """The undo link, or None unless an undo would restore the previous timeline."""

@@ -48,11 +48,11 @@ def saving(request: HttpRequest, names: Iterable[str], request_id: str) -> Itera
     same request was sent before and got no answer, a failure does not prove that nothing was
     stored.
     """
-    was_sent = UNANSWERED in request.POST or request.session.get(SESSION_KEY, [""])[0] == request_id
+    was_sent = _was_sent_before(request, request_id)
     try:
-        found = None if was_sent else cluster_problem()
-        if found is not None and found.code in (NO_QUORUM.code, WAITS_FOR_PEERS.code):
-            raise UnavailableError(found.text)
+        problem = None if was_sent else cluster_problem()
+        if problem is not None and problem.code in (NO_QUORUM.code, WAITS_FOR_PEERS.code):
+            raise UnavailableError(problem.text)
         yield
     except (CommandError, ConflictError, NotPendingError):
         raise
@@ -61,6 +61,13 @@ def saving(request: HttpRequest, names: Iterable[str], request_id: str) -> Itera
             raise
         remember(request, names, request_id)
         raise OutcomeUnknownError(request_id) from error
+
+
+def _was_sent_before(request: HttpRequest, request_id: str) -> bool:
+    if UNANSWERED in request.POST:
+        return True
+    remembered_id: str = request.session.get(SESSION_KEY, [""])[0]
+    return remembered_id == request_id
 
 
 def remember(request: HttpRequest, names: Iterable[str], request_id: str) -> None:
@@ -82,30 +89,30 @@ def forget(request: HttpRequest) -> None:
 
 def cluster_problem() -> Finding | None:
     """The cluster's main problem, if any. Peers are queried only if this node is in doubt."""
-    here = health.check_state()
-    if here.is_ready and not here.warnings:
+    own_health = health.check_state()
+    if own_health.is_ready and not own_health.warnings:
         return None
-    found = overview.read(trial=False, may_write=False)
-    wrong = (
-        finding for finding in (found.summary, *found.findings) if finding.level is not Level.OK
-    )
-    first = next(wrong, None)
-    if first is None or first.code in overview.DOUBTS:
-        return first
-    return replace(first, text=f"{first.text} {found.doubt}".strip())
+    cluster = overview.read(trial=False, may_write=False)
+    for finding in (cluster.summary, *cluster.findings):
+        if finding.level is Level.OK:
+            continue
+        if finding.code in overview.DOUBTS:
+            return finding
+        return replace(finding, text=f"{finding.text} {cluster.doubt}".strip())
+    return None
 
 
 def show_notices(request: HttpRequest) -> None:
     """Add a message with the current status of a change that got no answer."""
     if SESSION_KEY not in request.session:
         return
-    request_id, names, at = request.session[SESSION_KEY]
+    request_id, names, sent_at = request.session[SESSION_KEY]
     answer = delivery.earlier_answer(request_id)
     if answer:
         messages.success(request, _("Your last change was stored after all: %s.") % names)
     elif delivery.earlier_answer(gate.filing_id(request_id)):
         messages.warning(request, _("Your last change is waiting for an approval: %s.") % names)
-    elif time.time() - at < NOTICE_SECONDS:
+    elif time.time() - sent_at < NOTICE_SECONDS:
         text = _("It is not known yet whether your last change was stored: %s.")
         messages.warning(request, text % names)
         return

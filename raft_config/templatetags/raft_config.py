@@ -32,10 +32,10 @@ def setting(name: str, default: Any = "") -> Any:
         return default
     if name in config:
         return config[name]
-    found = _flags().setting_name(str(name))
-    if found not in config and default == "" and _logged.begins(found):
-        logger.warning("A template reads the setting %s, which is not declared.", found)
-    return config.get(found, default)
+    setting_name = _flags().setting_name(str(name))
+    if setting_name not in config and default == "" and _logged.begins(setting_name):
+        logger.warning("A template reads the setting %s, which is not declared.", setting_name)
+    return config.get(setting_name, default)
 
 
 @register.tag
@@ -44,7 +44,8 @@ def flag(parser: Parser, token: Token) -> FlagNode:
     _tag, *arguments = token.split_contents()
     if len(arguments) != 1:
         raise template.TemplateSyntaxError('Name one flag, as in {% flag "NEW_CHECKOUT" %}.')
-    if_on, if_off = parser.parse(("else", "endflag")), NodeList()
+    if_on = parser.parse(("else", "endflag"))
+    if_off = NodeList()
     if parser.next_token().contents == "else":
         if_off = parser.parse(("endflag",))
         parser.delete_first_token()
@@ -55,13 +56,16 @@ class FlagNode(template.Node):
     child_nodelists = ("if_on", "if_off")  # lets `extends` find the nested blocks
 
     def __init__(self, name: FilterExpression, if_on: NodeList, if_off: NodeList) -> None:
-        self.name, self.if_on, self.if_off = name, if_on, if_off
+        self.name = name
+        self.if_on = if_on
+        self.if_off = if_off
 
     def render(self, context: template.Context) -> str:
         # As in django-waffle, a bare word that is not a variable is used as the flag's name.
         name = self.name.resolve(context, ignore_failures=True) or self.name.token
         is_on = _flags().flag_is_active(_request_of(context), str(name))
-        return (self.if_on if is_on else self.if_off).render(context)
+        nodelist = self.if_on if is_on else self.if_off
+        return nodelist.render(context)
 
 
 @cache
@@ -75,4 +79,6 @@ def _request_of(context: template.Context) -> Any:
     request = context.get("request")
     if hasattr(request, "META"):  # a project may use the name "request" for something else
         return request
-    return getattr(context, "request", None) if current_visitor.get() is None else None
+    if current_visitor.get() is not None:
+        return None
+    return getattr(context, "request", None)

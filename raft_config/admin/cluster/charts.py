@@ -92,33 +92,37 @@ def draw(overview: ClusterOverview) -> Drawing:
     """Draw the nodes in a ring, in the order of their ids, so that each keeps its place."""
     spots = tuple(_spot(overview, seen, place) for place, seen in enumerate(overview.nodes))
     leader = next((spot for spot in spots if spot.seen.node_id == overview.leader_id), None)
-    links = [_link(leader, spot) for spot in spots if leader is not None and spot is not leader]
+    links = []
+    if leader is not None:
+        links = [_link(leader, spot) for spot in spots if spot is not leader]
     description = "; ".join(f"{spot.seen.node_id}: {spot.role}, {spot.detail}" for spot in spots)
     return Drawing(spots, tuple(links), description)
 
 
 def _spot(overview: ClusterOverview, seen: MemberOverview, place: int) -> Spot:
     count = len(overview.nodes)
-    angle = math.tau * place / max(count, 1) - math.pi / 2
-    is_single = count == 1
+    x: float = CENTRE_X
+    y: float = CENTRE_Y
+    if count != 1:
+        angle = math.tau * place / max(count, 1) - math.pi / 2
+        x = round(CENTRE_X + RADIUS_X * math.cos(angle), 1)
+        y = round(CENTRE_Y + RADIUS_Y * math.sin(angle), 1)
     kind, role = _kind(seen, is_leader=seen.node_id == overview.leader_id)
-    is_unsure = overview.is_out_of_contact and bool(overview.doubt) and kind != "down"
-    return Spot(
-        seen=seen,
-        x=CENTRE_X if is_single else round(CENTRE_X + RADIUS_X * math.cos(angle), 1),
-        y=CENTRE_Y if is_single else round(CENTRE_Y + RADIUS_Y * math.sin(angle), 1),
-        kind="unsure" if is_unsure else kind,
-        role=role,
-        detail=_("may be behind") if is_unsure and seen.lag_entries is None else _detail(seen),
-    )
+    detail = _detail(seen)
+    if overview.is_out_of_contact and overview.doubt and kind != "down":
+        kind = "unsure"
+        if seen.lag_entries is None:
+            detail = _("may be behind")
+    return Spot(seen=seen, x=x, y=y, kind=kind, role=role, detail=detail)
 
 
 def _kind(seen: MemberOverview, *, is_leader: bool) -> tuple[str, str]:
     if seen.is_rolled_back:
         return "down", _("older copy")
     if not seen.is_up:
-        silence = _("no contact") if seen.facts else _("no answer")
-        return "down", _("messages are refused") if seen.refuses else silence
+        if seen.refuses:
+            return "down", _("messages are refused")
+        return "down", _("no contact") if seen.facts else _("no answer")
     if is_leader:
         return "leader", _("leader")
     if not seen.member.is_voter:
@@ -131,9 +135,11 @@ def _detail(seen: MemberOverview) -> str:
     lag = seen.lag_entries
     if seen.disagrees:
         return _("disagrees")
-    if not seen.is_up or lag is None:
-        return _("%d behind") % lag if lag else _("nothing known")
-    return _("up to date") if lag == 0 else _("%d behind") % lag
+    if lag:
+        return _("%d behind") % lag
+    if seen.is_up and lag == 0:
+        return _("up to date")
+    return _("nothing known")
 
 
 def _link(leader: Spot, other: Spot) -> Link:
@@ -141,13 +147,18 @@ def _link(leader: Spot, other: Spot) -> Link:
     length = math.hypot(other.x - leader.x, other.y - leader.y)
     along_x = (other.x - leader.x) / length * (NODE_RADIUS + 4)
     along_y = (other.y - leader.y) / length * (NODE_RADIUS + 4)
-    behind = "behind" if other.seen.lag_entries else "up"
+    if other.kind == "down":
+        kind = "down"
+    elif other.seen.lag_entries:
+        kind = "behind"
+    else:
+        kind = "up"
     return Link(
-        round(leader.x + along_x, 1),
-        round(leader.y + along_y, 1),
-        round(other.x - along_x, 1),
-        round(other.y - along_y, 1),
-        "down" if other.kind == "down" else behind,
+        x1=round(leader.x + along_x, 1),
+        y1=round(leader.y + along_y, 1),
+        x2=round(other.x - along_x, 1),
+        y2=round(other.y - along_y, 1),
+        kind=kind,
     )
 
 
@@ -172,22 +183,27 @@ Point = tuple[float, float]
 
 def graphs(samples: Sequence[Sample], now: float) -> list[Graph]:
     """The graphs of the samples, the newest at the right."""
-    seconds = [
+    latencies = [
         (sample.at, sample.write_seconds / sample.writes) for sample in samples if sample.writes
     ]
     slowest = max((sample.slowest_seconds for sample in samples), default=0.0)
-    driven = [sample for sample in samples if sample.commit_index or sample.term]
-    commits = [(at, max(0, count) / passed) for at, count, passed in _steps(driven, "commit_index")]
-    elections = [(at, float(max(0, count))) for at, count, _passed in _steps(driven, "term")]
-    lag = [(sample.at, float(sample.lag_entries)) for sample in driven]
-    total = int(sum(count for _at, count in elections))
+    with_progress = [sample for sample in samples if sample.commit_index or sample.term]
+    commits = [
+        (at, max(0, count) / interval)
+        for at, count, interval in _increments(with_progress, "commit_index")
+    ]
+    elections = [
+        (at, float(max(0, count))) for at, count, _interval in _increments(with_progress, "term")
+    ]
+    lag = [(sample.at, float(sample.lag_entries)) for sample in with_progress]
+    election_count = int(sum(count for _at, count in elections))
     return [
-        _graph("latency", _("Write latency"), seconds, now, _milliseconds, highest=slowest),
+        _graph("latency", _("Write latency"), latencies, now, _milliseconds, highest=slowest),
         _graph("commits", _("Commits per second"), commits, now, _short),
         _graph("lag", _("Entries behind"), lag, now, "{:.0f}".format),
         replace(
             _graph("elections", _("Elections"), elections, now, "{:.0f}".format),
-            caption=_("%d in the last hour") % total,
+            caption=_("%d in the last hour") % election_count,
         ),
     ]
 
@@ -201,7 +217,7 @@ def _short(number: float) -> str:
     return f"{number:.0f}" if number >= 100 else f"{number:.3g}"  # noqa: PLR2004
 
 
-def _steps(samples: Iterable[Sample], column: str) -> Iterator[tuple[float, int, float]]:
+def _increments(samples: Iterable[Sample], column: str) -> Iterator[tuple[float, int, float]]:
     """Yield each sample's time, the column's growth since the previous one, and the interval."""
     for before, sample in pairwise(samples):
         if before.at < sample.at:

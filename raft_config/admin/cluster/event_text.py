@@ -98,15 +98,18 @@ def lines(entries: list[LogEntry], commit_index: int, user: Any) -> list[Line]:
 
 
 def _line(entry: LogEntry, commit_index: int, visible: Collection[str] | None) -> Line:
-    text, by, command = summary(entry, visible), "", None
+    text = summary(entry, visible)
+    author = ""
+    command = None
     with suppress(RaftConfigError):  # `summary` already reports the decoding error
         command = decode_command(bytes(entry.command)) if entry.command else None
     if isinstance(command, Command):
-        by, values = command.note.user, sorted(command.values.items())
+        author = command.note.user
+        values = sorted(command.values.items())
         is_visible = visible is None or all(name in visible for name in command.values)
         if is_visible and 0 < len(values) <= SHOWN_VALUES and not command.reset:
             text = ", ".join(
                 f"{name} = {shorten(display_text(name, value), SHOWN_CHARACTERS)}"
                 for name, value in values
             )
-    return Line(entry.index, entry.term, text, by, entry.index <= commit_index)
+    return Line(entry.index, entry.term, text, by=author, is_committed=entry.index <= commit_index)

@@ -124,8 +124,10 @@ def operate(page: PageAdmin, action: OperationLabels, request: HttpRequest) -> H
     context: dict[str, Any] = {"action": action, "operation": operation, "own_url": url}
     show = partial(page.render, request, "operate", str(action.title), **context)
     try:
-        if not is_complete or not is_confirmation(request):
-            return show(plan=cluster.plan(operation) if is_complete else None)
+        if not is_complete:
+            return show(plan=None)
+        if not is_confirmation(request):
+            return show(plan=cluster.plan(operation))
         _perform(operation)
     except (RaftConfigError, DatabaseFailure) as error:
         return show(problem=_operation_problem(error))
@@ -135,7 +137,8 @@ def operate(page: PageAdmin, action: OperationLabels, request: HttpRequest) -> H
 
 def _perform(operation: Operation) -> None:
     try:
-        _audit(operation, cluster.perform(operation).text)
+        result = cluster.perform(operation)
+        _audit(operation, result.text)
     except (RaftConfigError, DatabaseFailure) as error:
         text = _("Failed: %s") % error
         _audit(operation, text)

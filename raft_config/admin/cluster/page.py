@@ -59,15 +59,19 @@ class ClusterPages(PageAdmin):
     def live_fragment(self, request: HttpRequest) -> HttpResponseBase:
         """The part of the page that refreshes itself."""
         context = {"opts": self.opts, **self._context(request)}
-        template, headers = "raft_config/admin/_cluster.html", {"Cache-Control": "no-store"}
-        return TemplateResponse(request, template, context, headers=headers)
+        headers = {"Cache-Control": "no-store"}
+        return TemplateResponse(
+            request, "raft_config/admin/_cluster.html", context, headers=headers
+        )
 
     def banner(self, _request: HttpRequest) -> HttpResponseBase:
         """The banner for other pages; empty unless a node is down or behind, or writes fail."""
-        found = _overview(may_write=False)
-        is_well = all(member.is_up for member in found.nodes) and not found.summary.stops_changes
-        headline = "" if is_well else headlines.headline(found)
-        return plain_text(f"{headline} {found.doubt}".strip())
+        cluster = _overview(may_write=False)
+        is_well = (
+            all(member.is_up for member in cluster.nodes) and not cluster.summary.stops_changes
+        )
+        headline = "" if is_well else headlines.headline(cluster)
+        return plain_text(f"{headline} {cluster.doubt}".strip())
 
     def _context(self, request: HttpRequest) -> dict[str, Any]:
         node = get_node()
@@ -75,25 +79,26 @@ class ClusterPages(PageAdmin):
         # write to the database.
         is_single = is_single_site()
         may_write = not is_single
-        found = _overview(may_write=may_write)
-        if may_write and not found.own.write_fault:  # a flush would wait for a lock
+        cluster = _overview(may_write=may_write)
+        if may_write and not cluster.own.write_fault:  # a flush would wait for a lock
             node.journal.flush(force=True)
-        rings, now = node.journal.rings, node.clock()
+        rings = node.journal.rings
+        now = node.clock()
         entries = LogEntry.objects.using(node.config.database).order_by("-index")
-        last = list(entries[: event_text.SHOWN_ENTRIES])
-        drawing = charts.draw(found)
-        tables = [
-            (entry.opts.verbose_name_plural, entry.url("changelist"))
-            for entry in map(self.entry, (LogEntry, Member, Snapshot, AnsweredRequest))
-            if entry and entry.has_view_permission(request)
-        ]
+        last_entries = list(entries[: event_text.SHOWN_ENTRIES])
+        drawing = charts.draw(cluster)
+        tables = []
+        for model in (LogEntry, Member, Snapshot, AnsweredRequest):
+            model_admin = self.entry(model)
+            if model_admin and model_admin.has_view_permission(request):
+                tables.append((model_admin.opts.verbose_name_plural, model_admin.url("changelist")))
         return {
-            "cluster": found,
+            "cluster": cluster,
             "is_single_site": is_single,
-            "headline": headlines.headline(found),
-            "warnings": headlines.warnings(found),
+            "headline": headlines.headline(cluster),
+            "warnings": headlines.warnings(cluster),
             "nodes": [
-                (spot, headlines.whether_to_stop(found, spot.seen)) for spot in drawing.spots
+                (spot, headlines.whether_to_stop(cluster, spot.seen)) for spot in drawing.spots
             ],
             "drawing": drawing,
             "tables": tables,
@@ -101,8 +106,8 @@ class ClusterPages(PageAdmin):
             "events": [
                 event_text.shown_event(event) for event in rings.events(event_text.SHOWN_EVENTS)
             ],
-            "lines": event_text.lines(last, found.here.commit_index, request.user),
+            "lines": event_text.lines(last_entries, cluster.here.commit_index, request.user),
             "may_operate": permissions.operates(request.user),
-            "leader_since": moment(found.here.leader_since),
+            "leader_since": moment(cluster.here.leader_since),
             "now": moment(now),
         }

@@ -53,7 +53,8 @@ def _command_summary(data: bytes, visible: Collection[str] | None) -> str:
         return _("makes the changes stored at %s as one") % ", ".join(map(str, command.parts))
     if isinstance(command, MachineCommand | SkipCommand):
         is_skip = isinstance(command, SkipCommand)
-        return (_("skips a command for %s") if is_skip else _("a command for %s")) % command.machine
+        text = _("skips a command for %s") if is_skip else _("a command for %s")
+        return text % command.machine
     if isinstance(command, Bookmark):
         parts = [_("notes which notifications were sent")]
     elif isinstance(command, FileRequest):
@@ -75,7 +76,9 @@ def _command_summary(data: bytes, visible: Collection[str] | None) -> str:
 
 
 def _names(names: Collection[str], visible: Collection[str] | None) -> str:
-    shown = [name for name in sorted(names) if visible is None or name in visible]
+    shown = sorted(names)
+    if visible is not None:
+        shown = [name for name in shown if name in visible]
     hidden = len(names) - len(shown)
     if hidden:
         shown.append(ngettext("%d other setting", "%d other settings", hidden) % hidden)

@@ -27,14 +27,15 @@ class NeverRequiredBoundField(forms.BoundField):
         self, widget: Any = None, attrs: Any = None, *args: Any, **kwargs: Any
     ) -> SafeString:
         """For radio buttons and checkboxes, put `aria-label` on a group: each has a label."""
-        widget, attrs = copy(widget or self.field.widget), dict(attrs or {})
+        widget = copy(widget or self.field.widget)
+        attrs = dict(attrs or {})
         if not isinstance(widget, forms.RadioSelect):  # CheckboxSelectMultiple is one too
             return _never_required(super().as_widget(widget, attrs, *args, **kwargs))
         widget.attrs = dict(widget.attrs)
-        usual = widget.attrs.pop("aria-label", None) or label_of(str(self.label))
-        name = attrs.pop("aria-label", usual)
+        default_label = widget.attrs.pop("aria-label", None) or label_of(str(self.label))
+        group_label = attrs.pop("aria-label", default_label)
         html = _never_required(super().as_widget(widget, attrs, *args, **kwargs))
-        return format_html('<div role="group" aria-label="{}">{}</div>', name, html)
+        return format_html('<div role="group" aria-label="{}">{}</div>', group_label, html)
 
 
 def _never_required(html: str) -> SafeString:

@@ -38,8 +38,8 @@ class ConditionInput(forms.Textarea):
 
     def get_context(self, name: str, value: Any, attrs: dict[str, Any] | None) -> dict[str, Any]:
         clauses = _for_builder(_with_commas(value or ""))
-        own = {"aria-label": _("For"), "dir": "ltr", "rows": 1, "data-raft-clauses": clauses}
-        return super().get_context(name, value, {**(attrs or {}), **own})
+        own_attrs = {"aria-label": _("For"), "dir": "ltr", "rows": 1, "data-raft-clauses": clauses}
+        return super().get_context(name, value, {**(attrs or {}), **own_attrs})
 
 
 class ConditionField(forms.CharField):
@@ -66,38 +66,46 @@ class ConditionField(forms.CharField):
 
 def row_numbers(data: QueryDict) -> list[str]:
     """The numbers of the submitted rows, in the page's order. A moved row keeps its number."""
-    numbers = (key.removeprefix(IF) for key in data if key.startswith(IF))
-    return [number for number in numbers if number.isascii() and number.isdigit()]
+    numbers = []
+    for key in data:
+        suffix = key.removeprefix(IF)
+        if key.startswith(IF) and suffix.isascii() and suffix.isdigit():
+            numbers.append(suffix)
+    return numbers
 
 
 def _with_commas(text: str) -> str:
     """Join the lines of a pasted column with commas. Other line breaks become spaces."""
-    found, *lines = [line.strip() for line in text.split("\n") if line.strip()] or [""]
-    is_list = _ENDS_IN_LIST.search(found)
-    for line in lines:
-        if line.lower().startswith("and ") or not is_list:
-            found += f" {line}"
-            is_list = _ENDS_IN_LIST.search(found)
+    lines = [line.strip() for line in text.split("\n") if line.strip()]
+    if not lines:
+        return ""
+    joined = lines[0]
+    list_match = _ENDS_IN_LIST.search(joined)
+    for line in lines[1:]:
+        if line.lower().startswith("and ") or not list_match:
+            joined += f" {line}"
+            list_match = _ENDS_IN_LIST.search(joined)
             continue
         # A line of the column is one value, unless its commas show that it was typed as a list.
-        is_typed = found.endswith(",") or line.endswith(",") or line.startswith('"')
-        cells = line if is_typed else Clause("", "", tuple(filter(None, line.split("\t")))).listed
-        is_open = found.endswith(",") or is_list.end("operator") == len(found)
-        found += f" {cells}" if is_open else f", {cells}"
-    return found
+        if joined.endswith(",") or line.endswith(",") or line.startswith('"'):
+            operands = line
+        else:
+            cells = tuple(cell for cell in line.split("\t") if cell)
+            operands = Clause("", "", cells).listed
+        expects_operand = joined.endswith(",") or list_match.end("operator") == len(joined)
+        joined += f" {operands}" if expects_operand else f", {operands}"
+    return joined
 
 
 def _built(sent: str) -> tuple[Clause, ...]:
     """Parse the clauses that rules.js submitted as JSON; return () for any other input."""
     with suppress(SchemaError, IndexError, TypeError, ValueError):
-        clauses = tuple(
-            Clause(
-                str(attribute), str(operator), tuple(str(operand).strip() for operand in operands)
-            )
-            for attribute, operator, operands in parse_json(sent)
-        )
-        str(Condition(clauses))  # raises IndexError for a share without a percentage
-        return clauses
+        clauses = []
+        for attribute, operator, operands in parse_json(sent):
+            stripped = tuple(str(operand).strip() for operand in operands)
+            clauses.append(Clause(str(attribute), str(operator), stripped))
+        str(Condition(tuple(clauses)))  # raises IndexError for a share without a percentage
+        return tuple(clauses)
     return ()
 
 
@@ -117,10 +125,14 @@ def _with_points(clause: Clause) -> Clause:
 def _for_builder(text: str) -> str:
     """The clauses as JSON, even incomplete ones; "null" if the condition is edited as text."""
     try:
-        clauses = _built(text) or (parse_condition(text).clauses if text.strip() else ())
+        clauses = _built(text)
+        is_from_builder = bool(clauses)
+        if not is_from_builder and text.strip():
+            clauses = parse_condition(text).clauses
     except SchemaError:
         return "null"
     operands = [operand for clause in clauses for operand in clause.operands]
     fits = len(operands) <= MAX_OPERANDS and all(operand.isprintable() for operand in operands)
-    is_whole = bool(_built(text)) or all(operands)
-    return json.dumps(list(map(astuple, clauses)) if fits and is_whole else None)
+    if fits and (is_from_builder or all(operands)):
+        return json.dumps([astuple(clause) for clause in clauses])
+    return "null"

@@ -63,15 +63,20 @@ class ConditionsForm(SettingsForm):
 
     def _add(self, name: str, setting: Setting[Any]) -> None:
         super()._add(name, setting)
-        self.name, self.setting, sent = name, setting, row_numbers(self.posted)
-        self.has_rules = not self.is_bound or bool(sent) or HAS_RULES in self.posted
+        self.name = name
+        self.setting = setting
+        sent_numbers = row_numbers(self.posted)
+        self.has_rules = not self.is_bound or bool(sent_numbers) or HAS_RULES in self.posted
         # After a conflict, the inputs still belong to the page from before the conflict.
         self.before = self._whole(self.conflicting.get(name, self.seen[name]))
         cases = {str(number): case for number, case in enumerate(self.before.cases)}
-        self.numbers = sent if self.is_bound else list(map(str, range(len(cases) + NEW_ROWS)))
+        if self.is_bound:
+            self.numbers = sent_numbers
+        else:
+            self.numbers = [str(number) for number in range(len(cases) + NEW_ROWS)]
         is_unreadable = isinstance(self.before.value, UnreadableValue)
-        usual = setting.default if is_unreadable else self.before.value
-        self.new_value = not usual if setting.is_flag else usual
+        base_value = setting.default if is_unreadable else self.before.value
+        self.new_value = not base_value if setting.is_flag else base_value
         self.values = {VALUE + name: self.before.value}
         """The initial value of each value input, by field name."""
         for number in self.numbers:
@@ -122,19 +127,15 @@ class ConditionsForm(SettingsForm):
         """An untouched input keeps its initial value exactly: parsing its text could change it."""
         if self.has_rules:
             repairs = self._repairs(self.name)
-            kept = {
-                key: value
-                for key, value in self.values.items()
-                if not (repairs and isinstance(value, UnreadableValue))
+            kept = {}
+            for key, value in self.values.items():
+                if repairs and isinstance(value, UnreadableValue):
+                    continue
+                with_editor = key.startswith(VALUE)
                 if is_untouched(
-                    self.name,
-                    self.setting,
-                    value,
-                    key,
-                    self.data,
-                    with_editor=key.startswith(VALUE),
-                )
-            }
+                    self.name, self.setting, value, key, self.data, with_editor=with_editor
+                ):
+                    kept[key] = value
             self.cleaned_data.update(kept)
             for key in kept:
                 self.errors.pop(key, None)
@@ -144,24 +145,26 @@ class ConditionsForm(SettingsForm):
         return super().clean()
 
     def _cases(self, kept: Mapping[str, Any]) -> list[tuple[str, Any]] | None:
-        found, cases = self.cleaned_data, []
+        cleaned_data = self.cleaned_data
+        cases = []
         for rule in self.rules:
             condition, value = rule.condition, rule.value
-            if found.get(condition.name) != "":
-                cases.append((found.get(condition.name, ""), found.get(value.name)))
+            if cleaned_data.get(condition.name) != "":
+                cases.append((cleaned_data.get(condition.name, ""), cleaned_data.get(value.name)))
                 continue
             self.errors.pop(value.name, None)
             if not condition.initial and value.name not in kept:
                 self.add_error(condition.name, _("For whom is this value? Enter a condition."))
         return None if any(key.startswith((IF, THEN)) for key in self.errors) else cases
 
-    def _differ(self, *both: list[tuple[str, Any]]) -> bool:
-        # Compared as strings, because True == 1 in Python.
+    def _differ(self, first: list[tuple[str, Any]], second: list[tuple[str, Any]]) -> bool:
         def to_json(value: Any) -> Any:
             return value if isinstance(value, UnreadableValue) else self.setting.to_json(value)
 
-        first, second = (repr([(text, to_json(value)) for text, value in cases]) for cases in both)
-        return first != second
+        first_json = [(text, to_json(value)) for text, value in first]
+        second_json = [(text, to_json(value)) for text, value in second]
+        # Compared as strings, because True == 1 in Python.
+        return repr(first_json) != repr(second_json)
 
     @property
     def whole(self) -> Conditional | None:

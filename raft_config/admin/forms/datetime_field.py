@@ -41,7 +41,9 @@ class LocalDateTimeField(WrappedField):
 
     def _use_zone(self, zone: tzinfo) -> None:
         value = self.inner.initial
-        local = value.astimezone(zone) if isinstance(value, datetime) and is_aware(value) else None
+        local = None
+        if isinstance(value, datetime) and is_aware(value):
+            local = value.astimezone(zone)
         self.zone = self.inner.time_zone = zone
         self.hint = _("Time zone: %s") % zone
         self.local = local
@@ -105,7 +107,8 @@ class LocalDateTimeField(WrappedField):
                 meanings.append(self._parse(data, get_default_timezone()))
         # Compare timestamps: in Python, a time in a repeated hour never equals a time in another
         # zone.
-        shown, *sent = (moment and moment.timestamp() for moment in (initial, *meanings))
+        shown = initial.timestamp() if initial else initial
+        sent = [moment.timestamp() if moment else moment for moment in meanings]
         return not self.disabled and shown not in sent
 
     def _zone_of(self, data: Any) -> tzinfo:
@@ -127,10 +130,11 @@ class LocalDateTimeField(WrappedField):
     def _local_time(self, data: Any) -> datetime | None:
         """The submitted wall-clock time; None if it is empty, invalid or has its own offset."""
         try:
-            in_utc, elsewhere = (self._parse(data, zone) for zone in (timezone.utc, timezone.max))
+            in_utc = self._parse(data, timezone.utc)
+            in_other_zone = self._parse(data, timezone.max)
         except (OverflowError, ValidationError):
             return None
-        return None if in_utc == elsewhere else in_utc
+        return None if in_utc == in_other_zone else in_utc
 
     def _parse(self, data: Any, zone: tzinfo) -> Any:
         """Parse the data as a datetime in `zone`, without running the validators."""

@@ -128,7 +128,8 @@ def number_input(attrs: Mapping[str, Any]) -> forms.Widget:
 
 
 def _fit(field: forms.Field, setting: Setting[Any], sent: str) -> None:
-    widget, value = field.widget, field.initial
+    widget = field.widget
+    value = field.initial
     kind = getattr(widget, "input_type", None)
     if kind == "color" and not field.required:  # a colour picker cannot be cleared
         widget = forms.TextInput(widget.attrs)
@@ -144,7 +145,8 @@ def _fit(field: forms.Field, setting: Setting[Any], sent: str) -> None:
         if _is_never_negative(field):  # a phone's numeric keypad has no minus sign
             widget.attrs["inputmode"] = "decimal"
     field.widget = widget
-    field.widget = _holding(widget, [*_texts(field), sent or _texts(field)[0]])
+    initial_texts = _texts(field)
+    field.widget = _holding(widget, [*initial_texts, sent or initial_texts[0]])
 
 
 def _holding(widget: Any, texts: list[str]) -> forms.Widget:
@@ -163,8 +165,8 @@ def _holding(widget: Any, texts: list[str]) -> forms.Widget:
             widget.attrs.pop("step", None)
     if isinstance(widget, forms.Textarea | forms.TextInput):
         widget.attrs.setdefault("dir", "auto")
-    found: forms.Widget = widget
-    return found
+    suitable_widget: forms.Widget = widget
+    return suitable_widget
 
 
 def _reads_back(field: forms.Field) -> bool:
@@ -189,7 +191,8 @@ def _is_never_negative(field: forms.Field) -> bool:
 
 def _texts(field: forms.Field) -> list[str]:
     """The initial value as it is rendered: one string for each input of the field."""
-    widget, value = field.widget, field.prepare_value(field.initial)
+    widget = field.widget
+    value = field.prepare_value(field.initial)
     if not isinstance(widget, forms.MultiWidget):
         texts = [widget.format_value(value)]
     else:
@@ -229,6 +232,6 @@ def is_untouched(
         if all(text in (part, f"{part}:00") for part, text in parts):
             return True
     if isinstance(value, UnreadableValue):
-        is_chosen = isinstance(field, forms.ChoiceField)
-        return not field.has_changed(field.initial, sent) if is_chosen else [sent] == shown
+        is_choice = isinstance(field, forms.ChoiceField)
+        return not field.has_changed(field.initial, sent) if is_choice else [sent] == shown
     return [sent] == shown or not field.has_changed(value, sent)

@@ -37,6 +37,10 @@ def media_of(form: forms.BaseForm | None, admin: ModelAdmin[Any]) -> list[SafeSt
 
     The HTML is split at each point where the template inserts a Content-Security-Policy nonce.
     """
-    if form is None or not (media := form.media).render():
+    if form is None:
         return []
-    return list(map(SafeString, _AFTER_TAG_NAME.split((admin.media + media).render())))
+    media = form.media
+    if not media.render():
+        return []
+    html = (admin.media + media).render()
+    return [SafeString(part) for part in _AFTER_TAG_NAME.split(html)]

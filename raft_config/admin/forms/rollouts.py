@@ -64,9 +64,10 @@ class StartForm(CommentForm):
         super().__init__(data and _with_units(data), auto_id="start_%s")
         value = not state.value if isinstance(state.value, bool) else state.value
         self.fields["value"] = field_of(state.name, setting, value, "value", self.data)
-        self.fields["value"].label, self.fields["value"].help_text = _("New value"), ""
-        needed = Setting(None, type=int, validators=[MinValueValidator(1)])
-        field = self.fields["min_requests"] = field_of(_("Requests needed"), needed, None)
+        self.fields["value"].label = _("New value")
+        self.fields["value"].help_text = ""
+        positive_integer = Setting(None, type=int, validators=[MinValueValidator(1)])
+        field = self.fields["min_requests"] = field_of(_("Requests needed"), positive_integer, None)
         field.help_text = _(
             "Optional. Every step with a share then waits for so many requests with each value."
         )
@@ -83,7 +84,7 @@ class StartForm(CommentForm):
     @property
     def rows(self) -> list[StepRow]:
         return [
-            StepRow(number, *(self[prefix + number] for prefix in (IF, AMOUNT, UNIT)))
+            StepRow(number, self[IF + number], self[AMOUNT + number], self[UNIT + number])
             for number in self.numbers
         ]
 
@@ -94,17 +95,19 @@ class StartForm(CommentForm):
         return StepRow(BLANK, *blank)
 
     def clean(self) -> dict[str, Any]:
-        found = self.cleaned_data
-        found["steps"] = []
+        cleaned_data = self.cleaned_data
+        cleaned_data["steps"] = []
         for number in self.numbers:
-            if not found.get(IF + number):
+            if not cleaned_data.get(IF + number):
                 continue
             try:
-                length = _length(found.get(AMOUNT + number, ""), found.get(UNIT + number, ""))
-                found["steps"].append((found[IF + number], length))
+                duration = _length(
+                    cleaned_data.get(AMOUNT + number, ""), cleaned_data.get(UNIT + number, "")
+                )
+                cleaned_data["steps"].append((cleaned_data[IF + number], duration))
             except forms.ValidationError as error:
                 self.add_error(AMOUNT + number, error)
-        return found
+        return cleaned_data
 
 
 def _row(number: str, condition: str, amount: str, unit: str) -> dict[str, forms.Field]:
@@ -126,8 +129,9 @@ def _with_units(data: QueryDict) -> QueryDict:
     """Move a typed unit, as in "2h", to the unit's select, so that the page shows what applies."""
     data = data.copy()
     for number in row_numbers(data):
-        if found := re.fullmatch(r"\s*([\d.,]+)\s*([mhd])\s*", str(data.get(AMOUNT + number, ""))):
-            data[AMOUNT + number], data[UNIT + number] = found.groups()
+        amount = str(data.get(AMOUNT + number, ""))
+        if match := re.fullmatch(r"\s*([\d.,]+)\s*([mhd])\s*", amount):
+            data[AMOUNT + number], data[UNIT + number] = match.groups()
     return data
 
 

@@ -85,7 +85,9 @@ class SettingsForm(WhenForm):
         return [name for name in names if present[name].index != self.seen[name].index]
 
     def _known(self, shown: Mapping[str, Shown] | None) -> dict[str, Shown]:
-        return {name: state for name, state in (shown or {}).items() if name in self.settings}
+        if not shown:
+            return {}
+        return {name: state for name, state in shown.items() if name in self.settings}
 
     def _is_sent(self, name: str) -> bool:
         return VALUE + name in self.posted
@@ -138,8 +140,10 @@ class SettingsForm(WhenForm):
 
     def typed_values(self) -> dict[str, Any]:
         """The valid submitted values by name, including those that were not edited."""
-        found = self.cleaned_data
-        return {name: found[VALUE + name] for name in self.seen if VALUE + name in found}
+        cleaned_data = self.cleaned_data
+        return {
+            name: cleaned_data[VALUE + name] for name in self.seen if VALUE + name in cleaned_data
+        }
 
     def field_for_errors(self, name: str) -> str | None:
         """The field that shows this setting's errors; None to show them above the form."""
@@ -156,7 +160,8 @@ class SettingsForm(WhenForm):
 
     def plan_id(self) -> str:
         """A request id that stays the same when the same changes are submitted again."""
-        plan, times = self.plan(), map(str, self.period)
+        plan = self.plan()
+        times = map(str, self.period)
         values = [
             (name, self.settings[name].to_json(plan.values[name])) for name in sorted(plan.values)
         ]
@@ -165,12 +170,12 @@ class SettingsForm(WhenForm):
     def own_plan(self) -> ChangePlan:
         """The valid changes if the user chose "Yours" in every conflict; for display only."""
         reset = tuple(name for name in self.seen if self.cleaned_data.get(RESET + name))
-        values = {
-            name: value
-            for name, value in self.typed_values().items()
-            if name not in reset
-            if name in self.conflicting or name in self.typed_names
-        }
+        values = {}
+        for name, value in self.typed_values().items():
+            if name in reset:
+                continue
+            if name in self.conflicting or name in self.typed_names:
+                values[name] = value
         return ChangePlan(values, reset)
 
     def _is_reset(self, name: str) -> bool:
@@ -184,14 +189,16 @@ class SettingsForm(WhenForm):
     @cached_property
     def typed_names(self) -> frozenset[str]:
         """Settings whose field came back different from every value that was shown for it."""
-        return frozenset(
-            name
-            for name, seen in self.seen.items()
-            if not self._is_untouched(name, seen)
-            if name not in self.conflicting
-            or not self.cleaned_data.get(RESET + name)
-            or not self._is_untouched(name, self.conflicting[name])
-        )
+        names = set()
+        for name, seen in self.seen.items():
+            if self._is_untouched(name, seen):
+                continue
+            # After a conflict, the input may still hold the value from before the conflict.
+            is_reset_in_conflict = name in self.conflicting and self.cleaned_data.get(RESET + name)
+            if is_reset_in_conflict and self._is_untouched(name, self.conflicting[name]):
+                continue
+            names.add(name)
+        return frozenset(names)
 
     def _is_untouched(self, name: str, shown: Shown) -> bool:
         return self._came_back_as(name, shown)
@@ -223,17 +230,16 @@ class SettingsForm(WhenForm):
 
     def only_touched(self) -> SettingsForm:
         """A copy of the form with only the settings that were touched, if there are any."""
-        touched = [
-            name
-            for name in self.seen
-            if name in self.typed_names or name in self.conflicting or self._is_reset(name)
-        ]
+        typed_or_conflicting = self.typed_names.union(self.conflicting)
+        touched = [name for name in self.seen if name in typed_or_conflicting or self._is_reset(name)]
         if not touched:
             return self
-        kept = tuple(prefix + name for name in touched for prefix in (VALUE, RESET, CHOICE))
+        kept_prefixes = tuple(
+            prefix + name for name in touched for prefix in (VALUE, RESET, CHOICE)
+        )
         data = self.posted.copy()
         for key in self.posted:
-            if key.startswith((VALUE, RESET, CHOICE)) and not key.startswith(kept):
+            if key.startswith((VALUE, RESET, CHOICE)) and not key.startswith(kept_prefixes):
                 del data[key]
         data["shown"] = dump_shown({name: self.seen[name] for name in touched})
         return self.with_data(data)
@@ -254,7 +260,7 @@ class SettingsForm(WhenForm):
 
 def _with_plain_line_ends(data: QueryDict) -> QueryDict:
     """Normalize line breaks to LF. Browsers submit those of a textarea as CR LF."""
-    found = data.copy()
+    normalized = data.copy()
     for name, values in data.lists():
-        found.setlist(name, [value.replace("\r\n", "\n") for value in values])
-    return found
+        normalized.setlist(name, [value.replace("\r\n", "\n") for value in values])
+    return normalized

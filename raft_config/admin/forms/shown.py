@@ -34,13 +34,13 @@ def dump_shown(shown: Mapping[str, Shown]) -> str:
 def load_shown(sent: str | None) -> dict[str, Shown] | None:
     """Parse the output of `dump_shown`; return None if it is malformed."""
     try:
-        return {name: _shown_of(name, pair) for name, pair in parse_json(sent or "{}").items()}
+        return {name: _parse_pair(name, pair) for name, pair in parse_json(sent or "{}").items()}
     except (SchemaError, AttributeError, TypeError, ValueError):
         return None
 
 
-def _shown_of(name: str, found: Any) -> Shown:
-    index, text = found
+def _parse_pair(name: str, pair: Any) -> Shown:
+    index, text = pair
     if not isinstance(index, int) or isinstance(index, bool) or not 0 <= index <= MAX_INTEGER:
         raise ValueError(index)
     if not isinstance(text, str | None) or state_in(name, text).is_off:

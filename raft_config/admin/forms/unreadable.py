@@ -86,11 +86,11 @@ def showing(field: forms.Field, setting: Setting[Any], value: UnreadableValue) -
 class _TextField(forms.Field):
     """Parses its input in the same way as the command line."""
 
-    def __init__(self, usual: forms.Field, setting: Setting[Any], text: str) -> None:
+    def __init__(self, original: forms.Field, setting: Setting[Any], text: str) -> None:
         super().__init__(
-            label=usual.label,
-            help_text=usual.help_text,
-            disabled=usual.disabled,
+            label=original.label,
+            help_text=original.help_text,
+            disabled=original.disabled,
             required=False,
             initial=text,
             widget=forms.Textarea if "\n" in text else forms.TextInput,

@@ -14,14 +14,14 @@ from ...writing.advice import attributes
 
 def vocabulary(request: HttpRequest) -> dict[str, Any]:
     """The template context for the builder. With `?text=1`, conditions are edited as text."""
-    known = attributes()
-    lists = {
+    known_attributes = attributes()
+    attribute_data = []
+    for attribute in known_attributes:
         # Choices are pairs: JavaScript would sort keys like "2".
-        "attributes": [
-            asdict(attribute)
-            | {"choices": sorted(attribute.choices.items(), key=lambda pair: pair[1])}
-            for attribute in known
-        ],
+        choices = sorted(attribute.choices.items(), key=lambda pair: pair[1])
+        attribute_data.append(asdict(attribute) | {"choices": choices})
+    builder_data = {
+        "attributes": attribute_data,
         "comparisons": dict(COMPARISONS),
         "words": {
             "attribute": _("Attribute"),
@@ -42,6 +42,6 @@ def vocabulary(request: HttpRequest) -> dict[str, Any]:
         },
     }
     return {
-        "attributes": sorted(attribute.name for attribute in known),
-        "vocabulary": None if "text" in request.GET else lists,
+        "attributes": sorted(attribute.name for attribute in known_attributes),
+        "vocabulary": None if "text" in request.GET else builder_data,
     }

@@ -48,7 +48,8 @@ class CommentForm(forms.Form):
     def carries(self) -> dict[str, str]:
         """The hidden fields for the next page."""
         is_sent = self.is_bound and "nonce" not in self.errors
-        return {"nonce": str((self.cleaned_data if is_sent else self.initial)["nonce"])}
+        nonce = self.cleaned_data["nonce"] if is_sent else self.initial["nonce"]
+        return {"nonce": str(nonce)}
 
 
 def moment_field(label: Any, help_text: Any) -> forms.DateTimeField:
@@ -87,11 +88,12 @@ class WhenForm(CommentForm):
 
     def preset(self, period: Period) -> None:
         """Fill in these times, if the form has not been sent yet."""
-        if not self.is_bound:
-            self.initial["when"] = TEMPORARILY if period.expires_at else LATER
-            for name, moment in period._asdict().items():
-                self.initial[name] = moment and moment.astimezone(get_current_timezone())
-                self.initial[PRESET + name] = moment and moment.isoformat()
+        if self.is_bound:
+            return
+        self.initial["when"] = TEMPORARILY if period.expires_at else LATER
+        for name, moment in period._asdict().items():
+            self.initial[name] = moment.astimezone(get_current_timezone()) if moment else None
+            self.initial[PRESET + name] = moment.isoformat() if moment else None
 
     def remove_start(self) -> None:
         """Remove the "Later" choice, for a running value. The template must omit "From" too."""
@@ -107,7 +109,7 @@ class WhenForm(CommentForm):
         for name, moment in period._asdict().items():
             fields[PRESET + name] = moment.isoformat() if moment else ""
             if name in self._untouched_times or (name == "apply_at" and has_started):
-                local = moment and moment.astimezone(get_current_timezone())
+                local = moment.astimezone(get_current_timezone()) if moment else None
                 fields[name] = local.strftime(TIME_FORMAT) if local else ""
             elif name in self.errors or self.cleaned_data.get(name):
                 fields[name] = self.data.get(name, "")
@@ -139,17 +141,15 @@ class WhenForm(CommentForm):
 
     def clean(self) -> dict[str, Any]:
         when = self.cleaned_data.get("when")
+        self._untouched_times = set()
         for name, preset in self.preset_period._asdict().items():
             typed = self.cleaned_data.get(name)
             if preset and typed and typed.timestamp() == int(preset.timestamp()):
                 # Without JavaScript, a preset time is sent even if the choice hides it.
                 is_hidden = when == NOW or (when == LATER and name == "expires_at")
                 self.cleaned_data[name] = None if is_hidden else preset
-        self._untouched_times = {
-            name
-            for name, preset in self.preset_period._asdict().items()
-            if name not in self.errors and self.cleaned_data.get(name) == preset
-        }
+            if name not in self.errors and self.cleaned_data.get(name) == preset:
+                self._untouched_times.add(name)
         apply_at = self.cleaned_data.get("apply_at")
         expires_at = self.cleaned_data.get("expires_at")
         now = datetime.now(timezone.utc)

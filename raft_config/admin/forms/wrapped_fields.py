@@ -54,7 +54,9 @@ class WrappedField(forms.Field):
         super().__init__(
             label=inner.label, help_text=inner.help_text, disabled=inner.disabled, required=False
         )
-        self.inner, self.widget, self.initial = inner, widget, inner.initial
+        self.inner = inner
+        self.widget = widget
+        self.initial = inner.initial
 
     def translate(self, data: Any) -> Any:
         """Convert the submitted data for the wrapped field. Raises ValidationError."""
@@ -114,9 +116,10 @@ class JSONTextField(WrappedField):
     def translate(self, data: Any) -> Any:
         text = without_empty_word(self.setting, data or "")
         if not self.takes_lines or is_json(text):
-            found = _parsed_json(text)
-            is_list = self.takes_lines and isinstance(found, list)
-            return _indented(self.items.converted(found)) if is_list else text
+            parsed = _parsed_json(text)
+            if self.takes_lines and isinstance(parsed, list):
+                return _indented(self.items.converted(parsed))
+            return text
         items = self.items.parse(text, get_current_timezone())
         return "" if self.setting.nullable and not items else json.dumps(items, cls=Encoder)
 
@@ -195,7 +198,9 @@ class DurationInput(forms.MultiWidget):
     def value_from_datadict(self, data: Any, files: Any, name: str) -> list[Any]:
         number, unit = super().value_from_datadict(data, files, name)
         shown_number, _space, shown_unit = data.get(name + _SHOWN, "").rpartition(" ")
-        return [number, unit or (shown_unit if number == shown_number else "s")]
+        if not unit:
+            unit = shown_unit if number == shown_number else "s"
+        return [number, unit]
 
     def value_omitted_from_data(self, data: Any, files: Any, name: str) -> bool:
         return name not in data
@@ -214,7 +219,8 @@ class DurationField(WrappedField):
     def translate(self, data: Any) -> Any:
         if not isinstance(data, list):  # the initial value of a disabled field
             return data
-        text, unit = data[0] or "", data[1]
+        text = data[0] or ""
+        unit = data[1]
         try:
             amount = parse_decimal(text)
         except ValueError:

@@ -93,14 +93,14 @@ class HistoryForm(forms.Form):
         return any(field.value() for field in self.folded_fields)
 
     def clean(self) -> dict[str, Any]:
-        found = self.cleaned_data
-        name, group = found.get("name"), found.get("group")
+        cleaned_data = self.cleaned_data
+        name, group = cleaned_data.get("name"), cleaned_data.get("group")
         if name and group and self.settings[name].group != group:
             self.add_error("group", _("%s is in another group.") % label_of(name))
-        since, until = found.get("since"), found.get("until")
+        since, until = cleaned_data.get("since"), cleaned_data.get("until")
         if since and until and since > until:
             self.add_error("until", _("This is before the first day."))
-        return found
+        return cleaned_data
 
     def names(self, visible: Collection[str] | None) -> Collection[str] | None:
         """The names to look for; None for all."""
@@ -112,51 +112,57 @@ class HistoryForm(forms.Form):
 
     def criteria(self) -> dict[str, Any]:
         """The remaining filters, as keyword arguments for `history.changes`."""
-        found = self.cleaned_data
-        until = found["until"]
+        filters = self.cleaned_data
+        until = filters["until"]
+        not_secret = [name for name, setting in self.settings.items() if not setting.is_secret]
         return {
-            "text": found["q"],
-            "user_prefix": found["user"],
-            "searched_values": [
-                name for name, setting in self.settings.items() if not setting.is_secret
-            ],
-            "origin": found["origin"],
-            "since": _midnight(found["since"]),
+            "text": filters["q"],
+            "user_prefix": filters["user"],
+            "searched_values": not_secret,
+            "origin": filters["origin"],
+            "since": _midnight(filters["since"]),
             "until": _midnight(until + dt.timedelta(days=1)) if until else None,
-            "before_index": found["before"],
+            "before_index": filters["before"],
         }
 
-    def without_hidden_matches(self, found: Iterable[Change]) -> list[Change]:
+    def without_hidden_matches(self, changes: Iterable[Change]) -> list[Change]:
         """Drop changes that match only by a masked value: a search must not confirm a guess."""
         text = self.cleaned_data["q"].lower()
+        if not text:
+            return list(changes)
 
         def is_hidden(change: Change) -> bool:
             values = [display_text(change.name, stored) for stored in (change.old, change.new)]
             shown = (change.name, change.note.comment, *values)
             return MASK in values and not any(text in part.lower() for part in shown)
 
-        return [change for change in found if not (text and is_hidden(change))]
+        return [change for change in changes if not is_hidden(change)]
 
     def matches(self, entry: ChangeRow) -> bool:
         """Whether a scheduled or cancelled change passes the filters, except name and group."""
-        found, author = self.cleaned_data, entry.author
-        texts = [author.comment, *(text for step in entry.steps for text in (step.name, step.new))]
-        day = author.at.date() if author.at else None
-        return (
-            author.user.lower().startswith(found["user"].lower())
-            and found["origin"] in ("", author.origin)
-            and any(found["q"].lower() in text.lower() for text in texts)
-            and (not found["since"] or (day is not None and day >= found["since"]))
-            and (not found["until"] or (day is not None and day <= found["until"]))
-        )
+        filters = self.cleaned_data
+        author = entry.author
+        texts = [author.comment]
+        for step in entry.steps:
+            texts += [step.name, step.new]
+        if not author.user.lower().startswith(filters["user"].lower()):
+            return False
+        if filters["origin"] not in ("", author.origin):
+            return False
+        if not any(filters["q"].lower() in text.lower() for text in texts):
+            return False
+        since, until = filters["since"], filters["until"]
+        if author.at is None:
+            return not (since or until)
+        day = author.at.date()
+        if since and day < since:
+            return False
+        return not (until and day > until)
 
     def query(self) -> dict[str, str]:
         """The filters as query parameters, without the pagination parameter."""
-        return {
-            name: self.data[name]
-            for name in self.fields
-            if name != "before" and self.data.get(name)
-        }
+        names = [name for name in self.fields if name != "before"]
+        return {name: self.data[name] for name in names if self.data.get(name)}
 
 
 def _midnight(day: dt.date | None) -> dt.datetime | None:
@@ -175,12 +181,12 @@ class DiffForm(forms.Form):
         self.fields["from"] = _index()  # a Python keyword
 
     def clean(self) -> dict[str, Any]:
-        found = self.cleaned_data
-        if found.get("from") is None and not found.get("then") and not self.errors:
+        cleaned_data = self.cleaned_data
+        if cleaned_data.get("from") is None and not cleaned_data.get("then") and not self.errors:
             self.add_error("then", _("Enter a date and time."))
         for name in ("then", "later"):
-            if found.get(name) and found[name] > dt.datetime.now(dt.timezone.utc):
+            if cleaned_data.get(name) and cleaned_data[name] > dt.datetime.now(dt.timezone.utc):
                 self.add_error(
                     name, _("This is in the future. See “Scheduled” for what is planned.")
                 )
-        return found
+        return cleaned_data

@@ -8,6 +8,7 @@ user may not see.
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
+from datetime import datetime
 from http import HTTPStatus
 from itertools import islice
 from typing import Any
@@ -55,10 +56,10 @@ def _changes_at(index: int, visible: Collection[str] | None) -> list[records.Cha
     return records.changes(names=visible, after_index=index - 1, before_index=index + 1)
 
 
-def _point(index: int, found: Sequence[records.Change]) -> str:
+def _point(index: int, changes: Sequence[records.Change]) -> str:
     """Describe an index by the time of its changes, or by number if the user may see none."""
-    if found:
-        return _("After the change of %s") % author_of(found[0].note).when
+    if changes:
+        return _("After the change of %s") % author_of(changes[0].note).when
     return _("After index %d") % index
 
 
@@ -69,6 +70,19 @@ def _undo_of(earlier: StateBeforeEntry) -> ChangePlan | Cancellation | None:
         return None
 
 
+def _end_times(
+    changes: Sequence[records.Change], rows: Sequence[ChangeRow]
+) -> dict[int, datetime | None]:
+    """Map the index of each entry that started a temporary value to its end time."""
+    ends = {}
+    for row in rows:
+        if row.kind == "planned" and not row.starts_at:
+            ends[row.index] = row.ends_at
+    for index, at in scheduled_end_times(changes).items():
+        ends[index] = moment(at)
+    return ends
+
+
 class HistoryPages(PageAdmin):
     """The history of the settings that the user may see."""
 
@@ -76,35 +90,36 @@ class HistoryPages(PageAdmin):
         """The changes that pass the filters, newest first."""
         form = HistoryForm(permissions.viewable(request.user), request.GET)
         names = form.names(visible_names(request.user)) if form.is_valid() else ()
-        found: list[records.Change] = []
-        last = None
+        changes: list[records.Change] = []
+        last_index = None
         plans: list[Plan] = []
-        planned: list[ChangeRow] = []
+        other_rows: list[ChangeRow] = []  # for entries that scheduled, cancelled or requested
         if form.is_valid() and names != ():
-            found, last = newest_page(PAGE_SIZE, names=names, **form.criteria())
-            found = form.without_hidden_matches(found)
-            after, before = (last or 1) - 1, form.cleaned_data["before"]
+            changes, last_index = newest_page(PAGE_SIZE, names=names, **form.criteria())
+            changes = form.without_hidden_matches(changes)
+            after = last_index - 1 if last_index else 0
+            before = form.cleaned_data["before"]
             all_plans = records.plans(names=names, after_index=after, before_index=before)
             plans = list(islice(all_plans, MAX_PLANS))
-            planned = list(planning_rows(plans, request.user))
+            other_rows = list(planning_rows(plans, request.user))
             if gate.is_in_use():
-                events = requests.events(
-                    MAX_PLANS, index__range=(after + 1, (before or MAX_INTEGER) - 1)
-                )
-                planned += request_rows(events, request.user, names)
+                index_range = (after + 1, (before or MAX_INTEGER) - 1)
+                events = requests.events(MAX_PLANS, index__range=index_range)
+                other_rows += request_rows(events, request.user, names)
         # The end of a temporary change is shown in the row of that change.
-        ends = {
-            row.index: row.ends_at for row in planned if row.kind == "planned" and not row.starts_at
-        }
-        ends |= {index: moment(at) for index, at in scheduled_end_times(found).items()}
+        ends = _end_times(changes, other_rows)
         entries = [
-            *(row.until(ends.get(row.index)) for row in made_rows(found, request.user, plans)),
-            *(
-                row
-                for row in planned
-                if (row.kind == "request" or row.index not in ends) and form.matches(row)
-            ),
+            row.until(ends.get(row.index)) for row in made_rows(changes, request.user, plans)
         ]
+        for row in other_rows:
+            is_shown_already = row.kind != "request" and row.index in ends
+            if not is_shown_already and form.matches(row):
+                entries.append(row)
+        older_url = newest_url = ""
+        if last_index:
+            older_url = "?" + urlencode({**form.query(), "before": last_index})
+        if request.GET.get("before"):
+            newest_url = "?" + urlencode(form.query())
         return self.render(
             request,
             "history",
@@ -112,8 +127,8 @@ class HistoryPages(PageAdmin):
             problem=None if form.is_valid() else bad_request(_("Please correct the filter.")),
             form=form,
             entries=sorted(entries, key=lambda row: row.index, reverse=True),
-            older=f"?{urlencode({**form.query(), 'before': last})}" if last else "",
-            newest=f"?{urlencode(form.query())}" if request.GET.get("before") else "",
+            older=older_url,
+            newest=newest_url,
             oldest=records.oldest_index(),
         )
 
@@ -128,37 +143,49 @@ class HistoryPages(PageAdmin):
         return self.render(request, "diff", _("Compare"), problem=problem, form=form, **context)
 
     def _difference(self, request: HttpRequest, criteria: Mapping[str, Any]) -> dict[str, Any]:
-        then, later, first, last = (criteria[name] for name in ("then", "later", "from", "to"))
-        if then:
-            first = records.index_at(then)
-        if later:
-            last = records.index_at(later)
+        then, later = criteria["then"], criteria["later"]
+        first = records.index_at(then) if then else criteria["from"]
+        last = records.index_at(later) if later else criteria["to"]
         is_now = last is None
-        found = records.difference(first, stored_version(get_config().database) if is_now else last)
-        names = visible_names(request.user)
+        if is_now:
+            last = stored_version(get_config().database)
+        differences = records.difference(first, last)
+        visible = visible_names(request.user)
+        steps = [
+            step_of(name, *texts)
+            for name, texts in differences.items()
+            if visible is None or name in visible
+        ]
+        before = in_words(then) if then else _point(first, _changes_at(first, visible))
+        if later:
+            after = in_words(later)
+        elif is_now:
+            after = _("Now")
+        else:
+            after = _point(last, _changes_at(last, visible))
+        may_restore = is_now and permissions.changeable(request.user)
         return {
-            "steps": [
-                step_of(name, *texts)
-                for name, texts in found.items()
-                if names is None or name in names
-            ],
-            "before": in_words(then) or _point(first, _changes_at(first, names)),
-            "after": in_words(later)
-            or (_("Now") if is_now else _point(last, _changes_at(last, names))),
-            "restore_index": first if is_now and permissions.changeable(request.user) else None,
+            "steps": steps,
+            "before": before,
+            "after": after,
+            "restore_index": first if may_restore else None,
         }
 
     @accepts_continuation
     def revert(self, request: HttpRequest, index: int) -> HttpResponseBase:
         """Undo the changes of the entry at `index`, or only those of the settings in `?name=`."""
         self._require_index(index)
-        earlier, visible = StateBeforeEntry(index), visible_names(request.user)
+        earlier = StateBeforeEntry(index)
+        visible = visible_names(request.user)
         with error_page_if_forgotten():
             undo = _undo_of(earlier)
         entry = earlier.entry
         names = {present_names().get(change.name, change.name) for change in earlier.made}
-        names.update(earlier.planned.values if earlier.planned else ())
-        if not (entry and (names := names if visible is None else names & {*visible})):
+        if earlier.planned:
+            names.update(earlier.planned.values)
+        if visible is not None:
+            names &= set(visible)
+        if not entry or not names:
             raise not_found(_("There is no such change, or you may not see it."))
         if isinstance(undo, Cancellation):
             if url := self.link(ScheduledChange, "cancel", schedule_id=index):
@@ -172,8 +199,11 @@ class HistoryPages(PageAdmin):
 
         def make_plan() -> ChangePlan:
             plan = _undo_of(StateBeforeEntry(index)) if request.POST else undo
-            plan = plan if isinstance(plan, ChangePlan) else ChangePlan({})
-            return (plan.only(only) if only else plan).limited_to(request.user)
+            if not isinstance(plan, ChangePlan):
+                plan = ChangePlan({})
+            if only:
+                plan = plan.only(only)
+            return plan.limited_to(request.user)
 
         title = _("Undo: %s") % named(names.intersection(only or names))
         note = undo_in_words(entry.note)
@@ -183,9 +213,9 @@ class HistoryPages(PageAdmin):
     def restore(self, request: HttpRequest, index: int) -> HttpResponseBase:
         """Restore all settings to their state after the entry at `index`."""
         self._require_index(index)
-        found = _changes_at(index, visible_names(request.user))
-        title = _("Restore everything: %s") % _point(index, found)
-        note = _("Restores the settings as of %s.") % made_at(found[0].note) if found else ""
+        changes = _changes_at(index, visible_names(request.user))
+        title = _("Restore everything: %s") % _point(index, changes)
+        note = _("Restores the settings as of %s.") % made_at(changes[0].note) if changes else ""
 
         def make_plan() -> ChangePlan:
             return plan_restore(index).limited_to(request.user)

@@ -42,22 +42,24 @@ class ScheduledPages(PageAdmin):
     def page(self, request: HttpRequest) -> HttpResponseBase:
         """List the pending changes, soonest first."""
         stored = stored_values()
-        pages = Paginator(scheduled_rows(stored, request.user), PAGE_SIZE).get_page(
-            request.GET.get("page")
-        )
+        rows = scheduled_rows(stored, request.user)
+        pages = Paginator(rows, PAGE_SIZE).get_page(request.GET.get("page"))
         names = sorted({step.name for row in pages for step in row.steps})
-        shown = {row.index for row in pages}
-        now, notes = get_node().clock(), dict[int, list[str]]()
+        shown_ids = {row.index for row in pages}
+        now = get_node().clock()
+        notes: dict[int, list[str]] = {}
         for state in current_states(names, stored).values():
             timeline = timeline_of(state, now)
-            for plan in (plan for plan in timeline.plans if plan.schedule_id in shown):
-                if note := gaps_in_words(plan, timeline.gaps(plan), WORDING):
-                    notes.setdefault(plan.schedule_id, []).append(note)
+            for span in timeline.plans:
+                if span.schedule_id not in shown_ids:
+                    continue
+                if note := gaps_in_words(span, timeline.gaps(span), WORDING):
+                    notes.setdefault(span.schedule_id, []).append(note)
         return self.render(
             request,
             "schedules",
             _("Scheduled changes"),
-            plans=[(row, notes.get(row.index, ())) for row in pages],
+            rows=[(row, notes.get(row.index, ())) for row in pages],
             pages=pages,
             page_numbers=pages.paginator.get_elided_page_range(pages.number),
             missing_driver=missing_driver(),
@@ -109,9 +111,12 @@ class ScheduledPages(PageAdmin):
 
         Retries are detected first, because a successful save removes the scheduled change.
         """
-        view, request_id = SavingView(self, request), ""
+        view = SavingView(self, request)
+        request_id = ""
         if view.is_confirmed and view.form.is_valid():
-            typed = sorted(field for field in fields_of(request.POST) if field[0] != "comment")
+            typed = sorted(
+                (name, value) for name, value in fields_of(request.POST) if name != "comment"
+            )
             request_id = view.form.request_id(request.path, typed)
         if response := view.repeated(request_id):
             return response
@@ -137,9 +142,9 @@ class CancelPage(SavingView):
 
     def submit(self) -> HttpResponseBase:
         request_id = self.form.request_id("cancel", self.schedule_id)
-        return self.repeated(request_id) or self.save(
-            lambda: self.plan, self.plan.names, request_id
-        )
+        if response := self.repeated(request_id):
+            return response
+        return self.save(lambda: self.plan, self.plan.names, request_id)
 
     def refused(self, error: RaftConfigError | ValidationError) -> HttpResponseBase:
         if isinstance(error, NotPendingError):
@@ -157,16 +162,20 @@ class CancelPage(SavingView):
         undo = plan_undo(self.schedule_id) if is_undo else None
         plan = undo if isinstance(undo, Cancellation) else self.plan
         differences, consequences = plan.effects(self.request.user, WORDING)
-        said_by_page = ConsequenceKind.CANCELS, ConsequenceKind.END_DROPPED
-        keep = _("Keep for good: %s") % named(self.plan.names)
+        kinds_in_template = ConsequenceKind.CANCELS, ConsequenceKind.END_DROPPED
+        consequences = [effect for effect in consequences if effect.kind not in kinds_in_template]
+        if is_end(self.row):
+            title = _("Keep for good: %s") % named(self.plan.names)
+        else:
+            title = _("Cancel a scheduled change")
         return self.render(
             "cancel",
-            keep if is_end(self.row) else _("Cancel a scheduled change"),
+            title,
             problem,
             is_end=is_end(self.row),
             due_at=with_zone(self.row.apply_at),
             steps=[coming_step(*difference) for difference in differences],
-            consequences=[effect for effect in consequences if effect.kind not in said_by_page],
+            consequences=consequences,
             review=self.review_of(self.plan.names),
         )
 

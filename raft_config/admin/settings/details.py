@@ -133,7 +133,7 @@ class SettingDetails:
         ]
 
     @property
-    def elsewhere(self) -> str:
+    def overridden_value(self) -> str:
         """The stored value, if an environment variable overrides it; otherwise ""."""
         return display_text(self.name, self.state.text) if self.is_fixed and self.state.text else ""
 
@@ -173,32 +173,31 @@ def details_of(
 ) -> dict[str, SettingDetails]:
     """The details of each setting, in order, with a constant number of queries."""
     states = current_states(settings, stored)
-    last = records.latest(settings.keys() if len(settings) <= MAX_NAMES_IN_QUERY else None)
+    last_changes = records.latest(settings.keys() if len(settings) <= MAX_NAMES_IN_QUERY else None)
     waiting = {
         change_request.number: change_request
         for state in states.values()
         for change_request in state.requests
     }
-    own = {change_request.number for change_request in requests.waiting_for(user, waiting.values())}
-    missing = missing_names(
-        {name: state.conditional for name, state in states.items() if state.conditional}, user
-    )
-    return {
-        name: SettingDetails(
-            states[name],
-            setting,
-            last.get(name),
-            user,
-            [
-                change_request
-                for change_request in states[name].requests
-                if change_request.number in own
-            ],
-            name in last and is_dismissed(last[name], stored),
-            missing.get(name, ()),
-        )
-        for name, setting in settings.items()
+    approvable = {
+        change_request.number for change_request in requests.waiting_for(user, waiting.values())
     }
+    conditionals = {name: state.conditional for name, state in states.items() if state.conditional}
+    missing = missing_names(conditionals, user)
+    details = {}
+    for name, setting in settings.items():
+        state = states[name]
+        to_answer = [request for request in state.requests if request.number in approvable]
+        details[name] = SettingDetails(
+            state=state,
+            setting=setting,
+            last=last_changes.get(name),
+            user=user,
+            to_answer=to_answer,
+            is_dismissed=name in last_changes and is_dismissed(last_changes[name], stored),
+            missing=missing.get(name, ()),
+        )
+    return details
 
 
 def present_value(setting: Setting[Any], state: SettingState) -> Any:

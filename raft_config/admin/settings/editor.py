@@ -58,7 +58,7 @@ from ..problems import (
     problem_of,
     visible_errors,
 )
-from ..saving import SavingView
+from ..saving import Review, SavingView
 from .details import SettingDetails, details_of
 from .row import Row
 
@@ -115,7 +115,8 @@ class Editor(SavingView):
             return plain_text(self._effect_so_far())
         if self.target.is_list:
             self._narrow_to_touched()
-        if problem := self._carry_files():
+        problem = self._carry_files()
+        if problem:
             return self.show(problem)
         if self.form.is_outdated or "nonce" in self.form.errors:
             return self.show(OUTDATED)
@@ -126,15 +127,15 @@ class Editor(SavingView):
             self.form = self.form.only_touched()
         names = self.form.seen
         title = _("Change %s") % named(names) if names else _("Settings")
-        among = {name: self.target.settings[name] for name in names}
-        self.target = replace(self.target, title=title, settings=among)
+        touched = {name: self.target.settings[name] for name in names}
+        self.target = replace(self.target, title=title, settings=touched)
 
     def _carry_files(self) -> PageProblem | None:
         """Store uploads that are too large for hidden fields, and put references in the form.
 
         No setting refers to these files yet. If nothing is saved, they are deleted after a day.
         """
-        form, problem = self.form, None
+        form = self.form
         if fits(fields_of(form.posted)):
             return None
         files = {
@@ -143,6 +144,7 @@ class Editor(SavingView):
         texts = [
             self.editable[str(form[key].label)].encode(upload) for key, upload in files.items()
         ]
+        problem = None
         try:
             store_contents(texts, delivery.submit)
         except RaftConfigError as error:
@@ -182,7 +184,8 @@ class Editor(SavingView):
         is_reviewed = self._is_reviewed(preview, has_question=bool(offers or preview.clashes))
         if is_reviewed and not chosen and not readings:
             return self.save(lambda: preview.plan, preview.plan.names, request_id)
-        if is_reviewed and (offer := next((it for it in offers if it.key == chosen), None)):
+        offer = next((offer for offer in offers if offer.key == chosen), None)
+        if is_reviewed and offer:
             return self.save(lambda: offer.plan, preview.plan.names, request_id)
         overtaken = self.form.overtaken(preview.plan.names)
         if overtaken:
@@ -205,7 +208,8 @@ class Editor(SavingView):
 
     def _is_reviewed(self, preview: ChangePreview, *, has_question: bool) -> bool:
         """Whether the change may be saved without showing it first."""
-        posted, names = self.request.POST, preview.plan.names
+        posted = self.request.POST
+        names = preview.plan.names
         if "_reviewed" in posted:
             return self.has_reason(names)
         return not ("_preview" in posted or has_question or self.review_of(names))
@@ -245,43 +249,47 @@ class Editor(SavingView):
     # -- interpreting the form
 
     def _plan(self) -> tuple[ChangePlan, Period]:
-        form, name = self.form, self.target.own_page
-        plan, period = form.plan(), form.period
+        form = self.form
+        plan = form.plan()
+        period = form.period
         if period.expires_at and plan.reset:
             # A reset cannot be temporary, so set the default as an explicit value instead.
             defaults = {
                 name: latest().exactly(name, self.editable[name].default) for name in plan.reset
             }
             return replace(plan, values={**plan.values, **defaults}, reset=()), period
+        name = self.target.own_page
         if form.has_new_times and plan.is_empty and not form.conflicting and name in form.seen:
             return self._for_present_value(ChangePlan({}, expected={name: form.seen[name].index}))
         return plan, period
 
-    def _for_present_value(self, empty: ChangePlan) -> tuple[ChangePlan, Period]:
+    def _for_present_value(self, empty_plan: ChangePlan) -> tuple[ChangePlan, Period]:
         """Interpret a start or end that was entered without a new value. The plan may be empty."""
-        name, period = self.target.own_page, self.form.period
+        name = self.target.own_page
+        period = self.form.period
         state = current_states([name], self.stored)[name]
         if state.end or (period.apply_at and state.planned):
-            return replace(empty, values={name: state.value}), period
-        last = history.latest([name]).get(name)
-        if period.apply_at or last is None:
-            return empty, period
-        before, after = before_and_after(last)
+            return replace(empty_plan, values={name: state.value}), period
+        last_change = history.latest([name]).get(name)
+        if period.apply_at or last_change is None:
+            return empty_plan, period
+        before, after = before_and_after(last_change)
         if before.value_text == after.value_text or before.problem:
-            return empty, period
+            return empty_plan, period
         # A temporary change to the same value would do nothing, so schedule the previous value.
         end = Period(apply_at=period.expires_at)
         if before.is_default:
-            return replace(empty, reset=(name,)), end
+            return replace(empty_plan, reset=(name,)), end
         lasting = state_in(name, before.rollout.before) if before.rollout else before
-        return replace(empty, values={name: latest().exactly(name, lasting.given)}), end
+        return replace(empty_plan, values={name: latest().exactly(name, lasting.given)}), end
 
     def _build_preview(self, plan: ChangePlan, period: Period) -> ChangePreview:
         """Raises ValidationError or CommandError for values that a save would refuse."""
         if not plan.is_empty:
             plan = replace(plan, **period._asdict())
             plan.encoded()
-            plan = nested(plan, Present(self.stored)) if period.expires_at else plan
+            if period.expires_at:
+                plan = nested(plan, Present(self.stored))
         return ChangePreview(plan, period, self.stored, self.request.user)
 
     def effect(self, preview: EffectsInWords) -> str:
@@ -297,24 +305,28 @@ class Editor(SavingView):
     def _effect_so_far(self) -> str:
         """The live text beside Save: each change as it was parsed, then when it applies."""
         form = self.form
-        lines = [
-            f"{label_of(str(form[key].label))}: {' '.join(map(str, errors))}"
-            for key, errors in form.errors.items()
-            if key in form.fields and form[key].label in form.seen
-        ]
+        lines = []
+        for key, errors in form.errors.items():
+            if key in form.fields and form[key].label in form.seen:
+                label = label_of(str(form[key].label))
+                text = " ".join(map(str, errors))
+                lines.append(f"{label}: {text}")
         # Saving will report the error.
         with suppress(ValidationError, CommandError, NotPendingError):
             if not form.is_valid():
                 lines += self._build_preview(form.own_plan(), Period()).lines()
-            elif (preview := self._build_preview(*self._plan())).texts:
-                lines += preview.lines()
-                if readings_of(preview, self.stored, self.request.user):
-                    lines.append(
-                        _("Saving asks whether this corrects the present value or interrupts it.")
-                    )
-                else:
-                    lines += [self.effect(preview), *preview.warnings]
+            else:
+                preview = self._build_preview(*self._plan())
+                if preview.texts:
+                    lines += preview.lines()
+                    lines += self._remarks(preview)
         return "\n".join(filter(None, lines))
+
+    def _remarks(self, preview: ChangePreview) -> list[str]:
+        """The lines that follow the changes in the live text."""
+        if readings_of(preview, self.stored, self.request.user):
+            return [_("Saving asks whether this corrects the present value or interrupts it.")]
+        return [self.effect(preview), *preview.warnings]
 
     # -- the pages
 
@@ -331,23 +343,22 @@ class Editor(SavingView):
 
     def rows(self) -> list[Row]:
         typed = dict(self._carried(but=self.form.errors))
-        return [
-            replace(Row.of(details, self.form), kept=typed.get(SEALED + VALUE + details.name, ""))
-            for details in self._details(self.target.settings)
-        ]
+        rows = []
+        for details in self._details(self.target.settings):
+            sealed_secret = typed.get(SEALED + VALUE + details.name, "")
+            rows.append(replace(Row.of(details, self.form), kept=sealed_secret))
+        return rows
 
     def _preview(
         self, preview: ChangePreview, offers: Sequence[Offer], readings: Sequence[Offer] = ()
     ) -> HttpResponseBase:
         review = self.review_of(preview.plan.names)
-        is_request = review and review.needing_approval
-        at_once = _("In force as soon as it is approved.") if is_request else _("In force at once.")
         return self.render(
             "preview",
             _("Review: %s") % named(preview.plan.names),
             None,
             steps=preview.steps(),
-            effect=self._present_value_ends(preview) or ("" if any(preview.period) else at_once),
+            effect=self._when_in_force(preview, review),
             consequences=without_replaced(preview.consequences),
             offers=offers,
             readings=readings,
@@ -357,32 +368,47 @@ class Editor(SavingView):
             comment=self.form.cleaned_data.get("comment"),
         )
 
-    def _conflict(self, newly: Collection[str] = ()) -> HttpResponseBase:
-        """Show the conflict page. `newly` are the names whose conflict was found just now."""
-        if newly:
-            self.form = self.form.after_conflict(newly)
-        form, wanted = self.form, self.form.own_plan()
-        among = {name: self.editable[name] for name in form.conflicting}
+    def _when_in_force(self, preview: ChangePreview, review: Review | None) -> str:
+        if sentence := self._present_value_ends(preview):
+            return sentence
+        if any(preview.period):
+            return ""
+        if review and review.needing_approval:
+            return _("In force as soon as it is approved.")
+        return _("In force at once.")
+
+    def _conflict(self, new_conflicts: Collection[str] = ()) -> HttpResponseBase:
+        """Show the conflict page. `new_conflicts` are the names that were found just now."""
+        if new_conflicts:
+            self.form = self.form.after_conflict(new_conflicts)
+        form = self.form
+        own_plan = form.own_plan()
+        conflicting = {name: self.editable[name] for name in form.conflicting}
         conflicts = []
-        for details in self._details(among):
-            name, shown = details.name, form.conflicting[details.name]
-            before = (shown.text or text_to_show(name, None)) if shown.index else None
+        for details in self._details(conflicting):
+            name = details.name
+            shown = form.conflicting[name]
+            before = None
+            if shown.index:
+                before = shown.text or text_to_show(name, None)
             theirs = coming_step(name, before, details.state.text)
-            value = wanted.values.get(name)
+            value = own_plan.values.get(name)
             if details.conditional and not isinstance(value, Conditional):
                 value = replace(details.conditional, value=value)  # the conditions stay
-            yours = text_to_show(name, value) if name in wanted.values else None
+            yours = text_to_show(name, value) if name in own_plan.values else None
             choice = form[CHOICE + name]
             conflicts.append(Conflict(details, theirs, coming_step(name, before, yours), choice))
-        changed = self._describe_conflict(among)
+        description = self._describe_conflict(conflicting)
+        other_labels = [label_of(name) for name in own_plan.names if name not in conflicting]
+        choice_fields = [key for key in form.posted if key.startswith(CHOICE)]
         return self.render(
             "conflict",
             _("Conflict: %s") % self.target.title,
-            not_stored(changed, _("Choose which value to keep."), HTTPStatus.CONFLICT),
+            not_stored(description, _("Choose which value to keep."), HTTPStatus.CONFLICT),
             conflicts=conflicts,
-            others=[label_of(name) for name in wanted.names if name not in among],
-            typed=self._carried(but=[key for key in form.posted if key.startswith(CHOICE)]),
-            asked_before=not newly,
+            others=other_labels,
+            typed=self._carried(but=choice_fields),
+            asked_before=not new_conflicts,
         )
 
     def _describe_conflict(self, names: Collection[str]) -> str:
@@ -394,12 +420,12 @@ class Editor(SavingView):
     def _carried(self, but: Collection[str]) -> list[tuple[str, str]]:
         """The user's input, as hidden fields for the next page, except those in `but`."""
         left_out = {*self.form.carries(), *but}
-        return list(
-            sealed(field for field in fields_of(self.form.posted) if field[0] not in left_out)
-        )
+        fields = fields_of(self.form.posted)
+        return list(sealed((name, value) for name, value in fields if name not in left_out))
 
     def render(
         self, template: str, title: str, problem: PageProblem | None, **context: Any
     ) -> HttpResponseBase:
-        problem = problem or (INVALID if self.form.errors else None)
+        if not problem and self.form.errors:
+            problem = INVALID
         return super().render(template, title, problem, **context)

@@ -66,7 +66,8 @@ def import_file(page: PageAdmin, request: HttpRequest) -> HttpResponseBase:
     """Ask for a file, show what it would change, and save that."""
     if not permissions.changeable(request.user):
         raise PermissionDenied
-    text, name = request.POST.get(IMPORTED), request.POST.get("name", "")
+    text = request.POST.get(IMPORTED)
+    name = request.POST.get("name", "")
     form = ImportForm(request.POST or None, request.FILES or None)
 
     def upload_page(problem: PageProblem | None = None) -> HttpResponseBase:
@@ -84,7 +85,9 @@ def import_file(page: PageAdmin, request: HttpRequest) -> HttpResponseBase:
         except InvalidCommandError as error:
             return upload_page(_unreadable(error))
     prune = "prune" in request.POST
-    carries = {IMPORTED: text, "name": name, **({"prune": "on"} if prune else {})}
+    carries = {IMPORTED: text, "name": name}
+    if prune:
+        carries["prune"] = "on"
     if not fits(sealed(carries.items())):
         return upload_page(_too_large(_("The file is too large for this page.")))
     review = PlanReview(

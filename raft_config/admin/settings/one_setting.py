@@ -69,7 +69,9 @@ class SettingPage(Editor):
     def __init__(
         self, page: PageAdmin, request: HttpRequest, *, for_visitors: bool = False
     ) -> None:
-        self.name, self.setting = name, setting = named_setting(request, for_visitors=for_visitors)
+        name, setting = named_setting(request, for_visitors=for_visitors)
+        self.name = name
+        self.setting = setting
         if not setting.is_secret:
             self.form_class = ConditionsForm
         super().__init__(page, request, Target(name, {name: setting}, own_page=name))
@@ -90,75 +92,81 @@ class SettingPage(Editor):
         return super().is_confirmed and not self.is_tried
 
     def show(self, problem: PageProblem | None = None) -> HttpResponseBase:
-        request, (row,) = self.request, self.rows()
-        if (end := row.details.state.end) and not row.details.is_off:
+        request = self.request
+        (row,) = self.rows()
+        end = row.details.state.end
+        if end and not row.details.is_off:
             self.form.preset(Period(expires_at=moment(end.at)))
         sent = request.POST or request.GET
         visitor_form = VisitorForm(sent if "user" in sent else None)
         names_visitor = visitor_form.is_valid() and (self.is_tried or not request.POST)
-        whole = getattr(self.form, "whole", None) if request.POST else row.details.conditional
+        conditional = None
+        if not request.POST:
+            conditional = row.details.conditional
+        elif isinstance(self.form, ConditionsForm):
+            conditional = self.form.whole
         context: dict[str, Any] = {"details": row.details, "summary": row.summary}
         if not self.setting.is_secret:
-            context |= rollout_section(row.details) | {
-                "visitor_form": visitor_form,
-                "answer": self._answer(visitor_form, whole) if names_visitor else None,
-            }
+            context |= rollout_section(row.details)
+            context["visitor_form"] = visitor_form
+            context["answer"] = self._answer(visitor_form, conditional) if names_visitor else None
             if self.editable:
-                warnings = warnings_about(whole, request.user)
+                warnings = warnings_about(conditional, request.user)
                 if not row.details.rollout:
-                    warnings += redundancy_warnings(self.name, whole, WORDING)
+                    warnings += redundancy_warnings(self.name, conditional, WORDING)
                 context |= vocabulary(request) | {"warnings": warnings, "is_tried": self.is_tried}
-        past = records.recent(self.name, PAST_CHANGES)
-        plans = records.plans_at({change.index for change in past})
+        recent_changes = records.recent(self.name, PAST_CHANGES)
+        plans = records.plans_at({change.index for change in recent_changes})
         return self.render(
             "setting",
             row.details.label,
             problem,
             row=row,
-            changes=list(made_rows(past, request.user, plans)),
+            changes=list(made_rows(recent_changes, request.user, plans)),
             **context,
         )
 
-    def _conflict(self, newly: Collection[str] = ()) -> HttpResponseBase:
+    def _conflict(self, new_conflicts: Collection[str] = ()) -> HttpResponseBase:
         """If the user has not edited the end time, use that of the current temporary value."""
         form = self.form
         end = current_states([self.name], self.stored)[self.name].end
-        if newly and end and form.period.expires_at and not form.has_new_times:
+        if new_conflicts and end and form.period.expires_at and not form.has_new_times:
             data = form.posted.copy()
             period = Period(expires_at=moment(end.at))
             for key, text in form.fields_for(period, has_started=True).items():
                 data[key] = text
             self.form = form.with_data(data)
-        return super()._conflict(newly)
+        return super()._conflict(new_conflicts)
 
     def _describe_conflict(self, names: Collection[str]) -> str:
         """Add the timeline of a temporary value, because only its end may have changed."""
-        changed = super()._describe_conflict(names)
+        description = super()._describe_conflict(names)
         if not current_states([self.name], self.stored)[self.name].end:
-            return changed
-        return f"{changed} {timeline_in_words(history.timeline(self.name), WORDING)}"
+            return description
+        return f"{description} {timeline_in_words(history.timeline(self.name), WORDING)}"
 
     def _answer(self, visitor_form: VisitorForm, unsaved: Any) -> Answer | None:
         """Explain the visitor's value, using the unsaved rules after a POST, else the stored."""
-        known = [
-            pair.strip() for pair in visitor_form.cleaned_data["known"].split(",") if pair.strip()
-        ]
+        pairs = visitor_form.cleaned_data["known"].split(",")
+        known = [pair.strip() for pair in pairs if pair.strip()]
         try:
             visitor = described_visitor(visitor_form.cleaned_data["user"], known, self.request.user)
             if not self.request.POST:
                 return self._in_words(explain(self.name, visitor))
             if unsaved is None:  # the form is invalid, and shows its errors
                 return None
-            whole = self.setting.clean(with_conditions({self.name: unsaved})[0][self.name])
+            values = with_conditions({self.name: unsaved})[0]
+            value = self.setting.clean(values[self.name])
         except (InvalidCommandError, ValidationError) as error:
             return Answer("", localized_message(error))
-        whole = whole if isinstance(whole, Conditional) else Conditional(whole)
-        return self._in_words(explain_conditions(self.name, whole, visitor))
+        if not isinstance(value, Conditional):
+            value = Conditional(value)
+        return self._in_words(explain_conditions(self.name, value, visitor))
 
-    def _in_words(self, found: Explanation) -> Answer:
+    def _in_words(self, explanation: Explanation) -> Answer:
         verdicts = [
             (phrase(parse_condition(verdict.condition)), verdict.decides, verdict.reason)
-            for verdict in found.verdicts
+            for verdict in explanation.verdicts
         ]
-        value = display(self.setting, found.value) if found.is_certain else ""
-        return Answer(value, found.reason, verdicts, found.assumed)
+        value = display(self.setting, explanation.value) if explanation.is_certain else ""
+        return Answer(value, explanation.reason, verdicts, explanation.assumed)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Sequence
 from itertools import groupby
-from typing import Final, TypeVar
+from typing import Any, Final, TypeVar
 
 from django.core.exceptions import PermissionDenied
 from django.core.paginator import Page, Paginator
@@ -14,7 +14,7 @@ from django.utils.translation import gettext as _
 
 from ... import permissions
 from ...models import StoredValue
-from ...schema import groups
+from ...schema import Setting, groups
 from ..base import PageAdmin
 from ..changes import stored_values
 from ..csrf import accepts_continuation
@@ -48,45 +48,46 @@ class SettingsPages(PageAdmin):
         if request.POST:
             return Editor(self, request, Target(_("Settings"), settings, is_list=True)).respond()
         stored = stored_values()
-        in_groups = [name for names in groups().values() for name in names if name in settings]
-        details = details_of({name: settings[name] for name in in_groups}, stored, request.user)
+        in_group_order = {}
+        for names in groups().values():
+            in_group_order |= {name: settings[name] for name in names if name in settings}
+        details = details_of(in_group_order, stored, request.user)
         to_approve = {filed.number for row in details.values() for filed in row.to_answer}
         filters = ListForm(details, request.GET)
-        found = [Summary(details) for details in filters.find()] if filters.is_valid() else []
-        pages = _paged(request, sorted(found, key=lambda summary: not summary.needs_person))
-        editable = {
-            summary.details.name: summary.details.setting
-            for summary in pages
-            if summary.is_plain
-            and summary.details.can_edit
-            and summary.details.length <= MAX_CHARACTERS
-        }
-        form = SettingsForm(editable, stored)
-        rest = _("Settings without a group") if filters.has_groups else ""
-        if not rest and any(summary.needs_person for summary in pages):
-            rest = _("Other settings")
+        problem = None
+        summaries = []
+        if filters.is_valid():
+            summaries = [Summary(match) for match in filters.find()]
+        else:
+            problem = bad_request(_("Please correct the filter."))
+        summaries.sort(key=lambda summary: not summary.needs_person)
+        pages = _paged(request, summaries)
+        form = SettingsForm(_editable_in_list(pages), stored)
+        sections = _sections(pages, form, has_groups=filters.has_groups)
+        changeable = permissions.changeable(request.user)
         # If the page has every setting in full, the browser can search without a request.
-        is_complete = not (pages.has_other_pages() or filters.is_filtered) and all(
-            summary.details.length <= MAX_CHARACTERS for summary in pages
-        )
+        searched = ""
+        has_every_setting = not (pages.has_other_pages() or filters.is_filtered)
+        if has_every_setting and all(summary.details.length <= MAX_CHARACTERS for summary in pages):
+            searched = json.dumps(searched_texts(details.values()))
+        matches_without_filters = 0
+        if not summaries and filters.is_valid():
+            matches_without_filters = len(filters.search())
         return self.render(
             request,
             "list",
             _("Settings"),
-            problem=None if filters.is_valid() else bad_request(_("Please correct the filter.")),
+            problem=problem,
             to_approve=len(to_approve),
             filters=filters,
             form=form,
-            groups=[
-                (title, [Row.of(summary.details, form) for summary in members])
-                for title, members in groupby(pages, key=lambda summary: _heading(summary, rest))
-            ],
-            changeable=permissions.changeable(request.user),
+            groups=sections,
+            changeable=changeable,
             pages=pages,
             page_numbers=pages.paginator.get_elided_page_range(pages.number),
-            searched=json.dumps(searched_texts(details.values())) if is_complete else "",
-            found=len(found),
-            elsewhere=0 if found or not filters.is_valid() else len(filters.search()),
+            searched=searched,
+            found=len(summaries),
+            elsewhere=matches_without_filters,
             total=len(settings),
         )
 
@@ -95,13 +96,19 @@ class SettingsPages(PageAdmin):
         """The editor of `?name=...`, or of `?group=...`."""
         if "name" in request.GET:
             return SettingPage(self, request).respond()
-        group, settings = request.GET.get("group", ""), permissions.viewable(request.user)
+        group = request.GET.get("group", "")
+        settings = permissions.viewable(request.user)
         members = [(name, settings[name]) for name in groups().get(group, ()) if name in settings]
         if not members or "group" not in request.GET:
             raise not_found(_("There is no such group of settings here, or you may not see it."))
         pages = _paged(request, members)
-        rest = _("Settings") if len(members) == len(settings) else _("Settings without a group")
-        target = Target(group or rest, dict(pages), pages)
+        if group:
+            title = group
+        elif len(members) == len(settings):
+            title = _("Settings")
+        else:
+            title = _("Settings without a group")
+        target = Target(title, dict(pages), pages)
         return Editor(self, request, target).respond()
 
     @accepts_continuation
@@ -145,15 +152,43 @@ class RequestsPages(PageAdmin):
     """The index entry for requests leads to the same list as their tab."""
 
     def page(self, request: HttpRequest) -> HttpResponseBase:
-        if not (settings := self.entry(StoredValue)):  # it serves the page of each request
+        settings_admin = self.entry(StoredValue)
+        if not settings_admin:  # it serves the page of each request
             raise PermissionDenied
-        return list_page(SettingsPages(settings), request)
+        return list_page(SettingsPages(settings_admin), request)
 
 
-def _heading(summary: Summary, rest: str) -> str:
+def _editable_in_list(summaries: Page[Summary]) -> dict[str, Setting[Any]]:
+    """The settings that have an input in the list. The others are edited on their own page."""
+    editable = {}
+    for summary in summaries:
+        details = summary.details
+        if summary.is_plain and details.can_edit and details.length <= MAX_CHARACTERS:
+            editable[details.name] = details.setting
+    return editable
+
+
+def _sections(
+    summaries: Page[Summary], form: SettingsForm, *, has_groups: bool
+) -> list[tuple[str, list[Row]]]:
+    """Each heading of the list, with the rows below it."""
+    if has_groups:
+        fallback = _("Settings without a group")
+    elif any(summary.needs_person for summary in summaries):
+        fallback = _("Other settings")
+    else:
+        fallback = ""
+    sections = []
+    for heading, members in groupby(summaries, key=lambda summary: _heading(summary, fallback)):
+        rows = [Row.of(summary.details, form) for summary in members]
+        sections.append((heading, rows))
+    return sections
+
+
+def _heading(summary: Summary, fallback: str) -> str:
     if summary.needs_person:
         return _("Needs attention")
-    return summary.details.setting.group or rest
+    return summary.details.setting.group or fallback
 
 
 def _paged(request: HttpRequest, rows: Sequence[Item]) -> Page[Item]:

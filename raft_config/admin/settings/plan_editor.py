@@ -57,14 +57,16 @@ class PlanEditor(Editor):
         If `row` is None, the form creates a new change.
         """
         settings = {name: setting for name, setting in declared().items() if name in names}
-        super().__init__(page, request, Target(_("Edit the plan: %s") % named(settings), settings))
+        title = _("Edit the plan: %s") % named(settings)
+        super().__init__(page, request, Target(title, settings))
         self.row = row
         self.current_id = str(row.schedule_id if row else 0)
         self.seen_id = request.POST.get(SEEN_PLAN, str(opened_id))
         self.has_started = row is not None and is_end(row)
         self.reason = reason_of(row.note) if row else ""
         self.planned = _planned_values(row) if row else self.stored
-        has_rules = [setting.is_secret for setting in settings.values()] == [False]
+        has_secret = any(setting.is_secret for setting in settings.values())
+        has_rules = len(settings) == 1 and not has_secret
         form_class = ConditionsForm if has_rules else ValuesForm
         self.form = form_class(self.editable, self.planned, request.POST or None)
         if row is not None:
@@ -162,11 +164,11 @@ class PlanEditor(Editor):
         return HttpResponseRedirect(self.next_url([]))
 
     def _details(self, settings: Mapping[str, Setting[Any]]) -> Iterable[SettingDetails]:
-        found = details_of(settings, self.planned, self.request.user).values()
+        all_details = details_of(settings, self.planned, self.request.user).values()
         if self.row is None:
-            return found
+            return all_details
         # The author of the current value is not the author of the scheduled change.
-        return [replace(details, last=None) for details in found]
+        return [replace(details, last=None) for details in all_details]
 
     def show(self, problem: PageProblem | None = None) -> HttpResponseBase:
         if self.has_started:

@@ -32,19 +32,22 @@ def list_page(page: PageAdmin, request: HttpRequest) -> HttpResponseBase:
     """The open requests that the user may see, and the last closed ones."""
     user = request.user
     closed = [
-        event for event in requests.events(LAST_EVENTS) if event[1].status != RequestStatus.OPEN
+        (index, change_request)
+        for index, change_request in requests.events(LAST_EVENTS)
+        if change_request.status != RequestStatus.OPEN
     ]
     waiting = requests.open_requests()
     outdated = requests.outdated_reasons(waiting, user)
+    waiting_rows = []
+    for change_request in waiting:
+        for row in request_rows([(change_request.number, change_request)], user):
+            may_approve = requests.may_approve(user, change_request)
+            waiting_rows.append((row, outdated[change_request.number], may_approve))
     return page.render(
         request,
         "requests",
         _("Requests"),
-        waiting=[
-            (row, outdated[change_request.number], requests.may_approve(user, change_request))
-            for change_request in waiting
-            for row in request_rows([(change_request.number, change_request)], user)
-        ],
+        waiting=waiting_rows,
         closed=list(request_rows(closed, user)),
     )
 
@@ -60,10 +63,10 @@ class RequestPage(SavingView):
         self.names = requests.visible_names(request.user, self._found())
 
     def _found(self) -> ChangeRequest:
-        found = requests.find_request(self.number)
-        if found is None or not requests.visible_names(self.request.user, found):
+        change_request = requests.find_request(self.number)
+        if change_request is None or not requests.visible_names(self.request.user, change_request):
             raise not_found(_("There is no such request, or you may not see it."))
-        return found
+        return change_request
 
     def submit(self) -> HttpResponseBase:
         status = self.request.POST.get("_answer")
@@ -81,31 +84,32 @@ class RequestPage(SavingView):
         return self.page.url("requests")
 
     def show(self, problem: PageProblem | None = None) -> HttpResponseBase:
-        found, user = self._found(), self.request.user
-        is_open = found.status == RequestStatus.OPEN
-        (row,) = request_rows([(found.number, found)], user)
-        outdated = is_open and requests.why_outdated(found, user)
+        change_request = self._found()
+        user = self.request.user
+        is_open = change_request.status == RequestStatus.OPEN
+        (row,) = request_rows([(change_request.number, change_request)], user)
+        outdated = is_open and requests.why_outdated(change_request, user)
         wording = WORDING._replace(time=with_zone)
-        differences, consequences = requests.effects_of_request(found, user, wording)
-        cancels = isinstance(found.command, CancelSchedule)
+        differences, consequences = requests.effects_of_request(change_request, user, wording)
+        cancels = isinstance(change_request.command, CancelSchedule)
+        has_period = any(effect.kind is ConsequenceKind.PERIOD for effect in consequences)
+        after_heading = ""
+        if cancels and any(old != new for _name, old, new in differences):
+            after_heading = _("Scheduled, to be cancelled")
         return self.render(
             "request",
-            _("Request %d") % found.number,
+            _("Request %d") % change_request.number,
             problem,
             row=row,
-            author=author_of(found.note),
+            author=author_of(change_request.note),
             is_open=is_open,
             steps=[coming_step(*difference) for difference in differences],
             consequences=[] if outdated else consequences,
-            is_at_once=not (
-                cancels or any(effect.kind is ConsequenceKind.PERIOD for effect in consequences)
-            ),
-            after=cancels
-            and any(old != new for _name, old, new in differences)
-            and _("Scheduled, to be cancelled"),
-            is_partial=self.names != found.names,
-            deadline=with_zone(found.deadline),
+            is_at_once=not (cancels or has_period),
+            after=after_heading,
+            is_partial=self.names != change_request.names,
+            deadline=with_zone(change_request.deadline),
             outdated=outdated,
-            is_own=is_author(user, found),
-            may_approve=requests.may_approve(user, found),
+            is_own=is_author(user, change_request),
+            may_approve=requests.may_approve(user, change_request),
         )

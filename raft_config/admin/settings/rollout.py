@@ -40,8 +40,8 @@ def _details(request: HttpRequest) -> SettingDetails:
 def progress(page: PageAdmin, request: HttpRequest) -> HttpResponseBase:
     """The part of the page that refreshes itself."""
     context = {"opts": page.opts, **rollout_section(_details(request))}
-    template, headers = "raft_config/admin/_progress.html", {"Cache-Control": "no-store"}
-    return TemplateResponse(request, template, context, headers=headers)
+    headers = {"Cache-Control": "no-store"}
+    return TemplateResponse(request, "raft_config/admin/_progress.html", context, headers=headers)
 
 
 class RolloutPage(SavingView):
@@ -52,7 +52,8 @@ class RolloutPage(SavingView):
     def __init__(self, page: PageAdmin, request: HttpRequest) -> None:
         super().__init__(page, request)
         self.details = details = _details(request)
-        self.name, self.action = details.name, request.POST.get("action")
+        self.name = details.name
+        self.action = request.POST.get("action")
         if self.action is None:
             self.form = StartForm(details.state, details.setting, request.POST or None)
         else:
@@ -73,11 +74,12 @@ class RolloutPage(SavingView):
     def submit(self) -> HttpResponseBase:
         form = self.form
         sent = {key: value for key, value in form.cleaned_data.items() if key != "comment"}
-        if self.action is not None or (
-            "reviewed" in self.request.POST and self.has_reason([self.name])
-        ):
-            return self.save(self._latest_plan, [self.name], form.request_id(sent))
-        return self._review()
+        if self.action is None:  # a start is reviewed first
+            if "reviewed" not in self.request.POST:
+                return self._review()
+            if not self.has_reason([self.name]):
+                return self._review()
+        return self.save(self._latest_plan, [self.name], form.request_id(sent))
 
     def say_saved(self, outcome: Outcome) -> None:
         if self.action:
@@ -112,7 +114,9 @@ class RolloutPage(SavingView):
         except (ValidationError, CommandError) as error:
             return self.refused(error)
         left_out = {*self.form.carries(), "comment", "reviewed"}
-        typed = [field for field in fields_of(self.request.POST) if field[0] not in left_out]
+        typed = [
+            (name, value) for name, value in fields_of(self.request.POST) if name not in left_out
+        ]
         return self.render(
             "rollout_review",
             _("Review: roll-out of %s") % label_of(self.name),

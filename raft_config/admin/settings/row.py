@@ -100,10 +100,11 @@ class Row:
 
     def _limit(self, kind: type[BaseValidator]) -> str | None:
         """The formatted limit of a validator of this class; None if there is none."""
-        setting = self.details.setting
-        found = (it.limit_value for it in setting.validators if isinstance(it, kind))
-        limit = next((limit for limit in found if not callable(limit)), None)
-        return None if limit is None else plain_in_words(limit)
+        for validator in self.details.setting.validators:
+            if isinstance(validator, kind) and not callable(validator.limit_value):
+                limit = validator.limit_value
+                return None if limit is None else plain_in_words(limit)
+        return None
 
     @property
     def is_switch(self) -> bool:
@@ -114,7 +115,8 @@ class Row:
         """Whether the input is small enough for the list to show it unfolded."""
         if self.value is None:
             return False
-        widget, length = self.value.field.widget, self.details.length
+        widget = self.value.field.widget
+        length = self.details.length
         if isinstance(widget, forms.Textarea):
             is_text = not (
                 isinstance(self.value.field, JSONTextField) or self.details.setting.is_secret

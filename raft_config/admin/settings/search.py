@@ -59,10 +59,13 @@ class ListForm(forms.Form):
         self.details = details
         groups = dict.fromkeys(entry.setting.group for entry in details.values())
         self.has_groups = any(groups)
-        names = [(name or WITHOUT_GROUP, name or _("Without a group")) for name in groups]
-        self.fields["group"] = forms.ChoiceField(
-            required=False, label=_("Group"), choices=[("", _("All groups")), *names]
-        )
+        choices: list[tuple[str, Any]] = [("", _("All groups"))]
+        for name in groups:
+            if name:
+                choices.append((name, name))
+            else:
+                choices.append((WITHOUT_GROUP, _("Without a group")))
+        self.fields["group"] = forms.ChoiceField(required=False, label=_("Group"), choices=choices)
 
     @property
     def is_filtered(self) -> bool:
@@ -71,39 +74,48 @@ class ListForm(forms.Form):
     def links(self) -> list[StateLink]:
         """The state filters that match at least one setting, plus the selected one."""
         chosen = self.data.get("state", "")
-        found = [StateLink("", str(_("All")), len(self.details), not chosen)]
+        links = [StateLink("", str(_("All")), len(self.details), not chosen)]
         for key, (label, test) in STATES.items():
             number = sum(bool(test(details)) for details in self.details.values())
             if number or key == chosen:
-                found.append(StateLink(key, label, number, key == chosen))
-        return found
+                links.append(StateLink(key, label, number, key == chosen))
+        return links
 
     def find(self) -> list[SettingDetails]:
         """The settings that pass the filters; only after is_valid()."""
         group, state = self.cleaned_data["group"], self.cleaned_data["state"]
-        return [
-            details
-            for details in self.search()
-            if not group or (details.setting.group or WITHOUT_GROUP) == group
-            if not state or STATES[state][1](details)
-        ]
+        matches = []
+        for details in self.search():
+            group_key = details.setting.group or WITHOUT_GROUP
+            if group and group_key != group:
+                continue
+            if state:
+                _label, test = STATES[state]
+                if not test(details):
+                    continue
+            matches.append(details)
+        return matches
 
     def search(self) -> list[SettingDetails]:
         """The settings of all groups that contain each word in one of the searched fields."""
-        words, found = self.cleaned_data["q"].lower().split(), list(self.details.values())
-        texts = searched_texts(found) if words else {}
-        return [details for details in found if all(word in texts[details.name] for word in words)]
+        words = self.cleaned_data["q"].lower().split()
+        matches = list(self.details.values())
+        if not words:
+            return matches
+        texts = searched_texts(matches)
+        for word in words:
+            matches = [details for details in matches if word in texts[details.name]]
+        return matches
 
 
-def searched_texts(found: Iterable[SettingDetails]) -> dict[str, str]:
+def searched_texts(all_details: Iterable[SettingDetails]) -> dict[str, str]:
     """The searchable text of each setting, for the search on the server and in the browser."""
     texts = {}
-    for details in found:
-        setting, cases = details.setting, details.conditional.cases if details.conditional else ()
+    for details in all_details:
+        setting = details.setting
+        cases = details.conditional.cases if details.conditional else ()
         value = display(setting, present_value(setting, details.state))
-        others = " ".join(f"{condition} {display(setting, case)}" for condition, case in cases)
-        text = (
-            f"{details.name} {setting.label} {setting.help_text} {setting.group} {value} {others}"
-        )
+        rules = " ".join(f"{condition} {display(setting, case)}" for condition, case in cases)
+        text = f"{details.name} {setting.label} {setting.help_text} {setting.group} {value} {rules}"
         texts[details.name] = text.lower()
     return texts

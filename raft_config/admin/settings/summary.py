@@ -55,9 +55,9 @@ class Fact(NamedTuple):
     action: RowButton | None
     comment: str = ""
     user: str = ""
-    plan: int = 0
-    """The number of the scheduled change, which `verbs` act on."""
-    verbs: tuple[Verb, ...] = ()
+    schedule_id: int = 0
+    """The number of the scheduled change, which `buttons` act on."""
+    buttons: tuple[Verb, ...] = ()
     warning: str = ""
 
 
@@ -70,7 +70,8 @@ class Summary:
     @property
     def is_plain(self) -> bool:
         """Whether an input alone shows its state: one value for everybody, and nothing pending."""
-        details, state = self.details, self.details.state
+        details = self.details
+        state = details.state
         is_busy = state.end or state.planned or state.requests or details.taken_back
         return details.is_fixed or not (is_busy or state.is_off or state.conditional)
 
@@ -99,7 +100,8 @@ class Summary:
     @property
     def line(self) -> str:
         """The current state, in a few words."""
-        details, setting = self.details, self.details.setting
+        details = self.details
+        setting = details.setting
         if details.is_off and setting.is_flag:
             return _("Switched off for everybody")
         if details.rollout and not (details.is_off or details.is_fixed):
@@ -112,7 +114,8 @@ class Summary:
 
     @property
     def _values(self) -> str:
-        setting, value = self.details.setting, self.details.state.in_force
+        setting = self.details.setting
+        value = self.details.state.in_force
         if isinstance(value, Conditional) and value.cases:
             return brief(setting, value)
         # The facts follow, as in "5 · until 18:00, then 3".
@@ -120,8 +123,9 @@ class Summary:
             return capfirst(display(setting, value)) if setting.is_flag else brief(setting, value)
         if setting.is_flag:
             return _("On for everybody") if value else _("Off for everybody")
-        is_secret = setting.is_secret
-        return self.details.value if is_secret else _("%s for everybody") % brief(setting, value)
+        if setting.is_secret:
+            return self.details.value
+        return _("%s for everybody") % brief(setting, value)
 
     @property
     def aside(self) -> str:
@@ -141,8 +145,8 @@ class Summary:
             return self._request(state.requests[0]).text
         if not self.has_facts:
             return self.aside
-        unnoticed = _("its plans change nothing for visitors")
-        return changes_in_words(self.timeline, BRIEF) or self.aside or unnoticed
+        no_effect = _("its plans change nothing for visitors")
+        return changes_in_words(self.timeline, BRIEF) or self.aside or no_effect
 
     @cached_property
     def timeline(self) -> Timeline:
@@ -156,14 +160,18 @@ class Summary:
     def has_facts(self) -> bool:
         """Whether there are facts. Cheaper than `facts`, which may format a thousand of them."""
         state = self.details.state
-        return bool(state.requests or ((state.planned or state.end) and self.timeline.plans))
+        if state.requests:
+            return True
+        if state.planned or state.end:
+            return bool(self.timeline.plans)
+        return False
 
     @cached_property
     def facts(self) -> list[Fact]:
         """The requests for approval, then the scheduled changes and temporary values."""
         state = self.details.state
-        plans = self.timeline.plans if state.planned or state.end else ()
-        return [*map(self._request, state.requests), *map(self._plan, plans)]
+        spans = self.timeline.plans if state.planned or state.end else ()
+        return [*map(self._request, state.requests), *map(self._schedule_fact, spans)]
 
     @cached_property
     def _notes(self) -> dict[int, Note]:
@@ -174,44 +182,55 @@ class Summary:
     @property
     def offered_facts(self) -> list[Fact]:
         """The facts. A scheduled change has buttons only if the user may change all of it."""
-        user, state = self.details.user, self.details.state
-        allowed = {
-            row.schedule_id
-            for row in (records.schedule_of(latest().stored) if state.planned or state.end else ())
-            if permissions.may_change_all(user, row.values)
-        }
-        return [fact if fact.plan in allowed else fact._replace(verbs=()) for fact in self.facts]
+        state = self.details.state
+        changeable_ids = set()
+        if state.planned or state.end:
+            for row in records.schedule_of(latest().stored):
+                if permissions.may_change_all(self.details.user, row.values):
+                    changeable_ids.add(row.schedule_id)
+        return [
+            fact if fact.schedule_id in changeable_ids else fact._replace(buttons=())
+            for fact in self.facts
+        ]
 
     def _request(self, request: ChangeRequest) -> Fact:
-        details, facts = self.details, {"user": request.note.user}
+        details = self.details
+        params = {"user": request.note.user}
         text = _("%(user)s requests a change")
         if details.name in request.texts and not isinstance(request.command, CancelSchedule):
             wanted = state_in(details.name, request.texts[details.name])
             if wanted.conditional is None:
-                text, facts["value"] = _("%(user)s requests %(value)s"), BRIEF.quoted(wanted)
+                text = _("%(user)s requests %(value)s")
+                params["value"] = BRIEF.quoted(wanted)
         label = _("Approve or decline") if request in details.to_answer else _("See the request")
         comment = request.note.comment
-        return Fact(text % facts, RowButton("request", label, request.number), comment)
+        return Fact(text % params, RowButton("request", label, request.number), comment)
 
-    def _plan(self, plan: Span) -> Fact:
-        facts = {"value": BRIEF.quoted(plan.state), **BRIEF.period(plan.start, plan.until)}
-        verbs = [Verb("edit", _("Edit")), Verb("cancel", _("Cancel"))]
-        if plan.start is None:
+    def _schedule_fact(self, span: Span) -> Fact:
+        params = {"value": BRIEF.quoted(span.state), **BRIEF.period(span.start, span.until)}
+        buttons = [Verb("edit", _("Edit")), Verb("cancel", _("Cancel"))]
+        if span.start is None:
             text = _("%(value)s until %(end)s")
-            if plan.schedule_id != self.details.state.index:
+            if span.schedule_id != self.details.state.index:
                 text = _("%(value)s, interrupted now, goes on until %(end)s")
-            keep = _("Keep %s for good") % facts["value"]
-            verbs = [verbs[0], Verb("end", _("End now")), Verb("cancel", keep)]
-        elif plan.until:
+            keep_label = _("Keep %s for good") % params["value"]
+            buttons = [buttons[0], Verb("end", _("End now")), Verb("cancel", keep_label)]
+        elif span.until:
             text = _("%(value)s from %(start)s until %(end)s")
         else:
             text = _("%(value)s from %(start)s")
-        warning = gaps_in_words(plan, self.timeline.gaps(plan), BRIEF)
-        if not warning and plan.start and plan.state.is_off:
+        warning = gaps_in_words(span, self.timeline.gaps(span), BRIEF)
+        if not warning and span.start and span.state.is_off:
             warning = _("Visitors get it only once the setting is resumed.")
-        note = self._notes[plan.schedule_id]
+        note = self._notes[span.schedule_id]
         return Fact(
-            text % facts, None, reason_of(note), note.user, plan.schedule_id, tuple(verbs), warning
+            text=text % params,
+            action=None,
+            comment=reason_of(note),
+            user=note.user,
+            schedule_id=span.schedule_id,
+            buttons=tuple(buttons),
+            warning=warning,
         )
 
     @property
@@ -250,9 +269,9 @@ def give_label(setting: Setting[Any], state: SettingState) -> str:
     return _("Give everybody %s") % brief(setting, state.value)
 
 
-def _progress(setting: Setting[Any], found: RolloutStatus) -> str:
-    rollout = found.rollout
-    value = state_in(found.name, rollout.value).value
+def _progress(setting: Setting[Any], status: RolloutStatus) -> str:
+    rollout = status.rollout
+    value = state_in(status.name, rollout.value).value
     if rollout.is_paused:
         text = _("Roll-out paused: %(who)s, step %(number)d of %(count)d")
     elif value is True:

@@ -25,7 +25,8 @@ class SwitchPage(PlanReview):
     """Asks for confirmation. A flag's Switch off button skips that, and posts here directly."""
 
     def __init__(self, page: PageAdmin, request: HttpRequest, *, off: bool) -> None:
-        (self.name, setting), self.off = named_setting(request), off
+        self.name, setting = named_setting(request)
+        self.off = off
         if not permissions.may_change(request.user, setting):
             raise PermissionDenied
         button = _("Switch off for everybody") if off else _("Resume")
@@ -36,9 +37,8 @@ class SwitchPage(PlanReview):
             button = give_label(setting, state)
             text = _("Every visitor then gets %s. The conditions are kept until you resume them.")
             self.lead = text % brief(setting, state.value)
-        super().__init__(
-            page, request, f"{button}: {label_of(self.name)}", button, "", self._switch
-        )
+        title = f"{button}: {label_of(self.name)}"
+        super().__init__(page, request, title, button, comment="", make_plan=self._switch)
 
     def _switch(self) -> ChangePlan:
         if not self.off and not current_state(self.name).is_off:

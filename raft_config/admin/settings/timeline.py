@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import timedelta
 from itertools import groupby
@@ -50,21 +50,29 @@ class Note(NamedTuple):
 
 def rollout_section(details: SettingDetails) -> dict[str, Any]:
     """The context for `_rollout.html`, with unbound forms."""
-    found, state = details.rollout or status(details.name), details.state
-    context: dict[str, Any] = {"details": details, "summary": Summary(details), "rollout": found}
+    rollout_status = details.rollout or status(details.name)
+    state = details.state
+    context: dict[str, Any] = {
+        "details": details,
+        "summary": Summary(details),
+        "rollout": rollout_status,
+    }
     # live.js reloads the whole page when this version changes.
-    context["version"] = "-".join(map(str, [state.index, *(r.number for r in state.requests)]))
+    request_numbers = [request.number for request in state.requests]
+    context["version"] = "-".join(map(str, [state.index, *request_numbers]))
     if details.can_edit:
         context["acting"] = ActionForm(auto_id="act_%s")
         context["starting"] = StartForm(state, details.setting, None)
-    if found is None:
+    if rollout_status is None:
         return context
     return context | {
-        "stops": _stops(found),
-        "note": _note(found),
-        "state_in_words": STATES[found.state],
-        "chart": Chart.of(found.progress.points),
-        "events": [(author_of(change.note), _event(change)) for change in found.changes[::-1]],
+        "stops": _stops(rollout_status),
+        "note": _note(rollout_status),
+        "state_in_words": STATES[rollout_status.state],
+        "chart": Chart.of(rollout_status.progress.points),
+        "events": [
+            (author_of(change.note), _event(change)) for change in rollout_status.changes[::-1]
+        ],
     }
 
 
@@ -73,45 +81,51 @@ def planned_stops(steps: Sequence[Step], start: float | None) -> list[Stop]:
     stops = []
     for step in steps:
         who = phrase(parse_condition(step.condition))
-        stops.append(
-            Stop(who, duration_in_words(timedelta(seconds=step.seconds)), in_words(moment(start)))
-        )
-        start = start and start + step.seconds
+        duration = duration_in_words(timedelta(seconds=step.seconds))
+        stops.append(Stop(who, duration, in_words(moment(start))))
+        if start:
+            start += step.seconds
     return [*stops, Stop(_("Everybody"), "", in_words(moment(start)))]
 
 
-def _stops(found: RolloutStatus) -> list[Stop]:
-    steps, number = found.rollout.steps, found.rollout.step
+def _stops(rollout_status: RolloutStatus) -> list[Stop]:
+    steps = rollout_status.rollout.steps
+    number = rollout_status.rollout.step
     *done, current, _everybody = planned_stops(steps[: number + 1], None)
-    for step in found.rollout.deferred_steps:
+    for step in rollout_status.rollout.deferred_steps:
         done[step] = done[step]._replace(is_deferred=True)
-    coming = planned_stops(steps[number + 1 :], None if found.waiting_for else found.due_at)
-    if found.state == FINISHED:
-        return [event._replace(stage="done") for event in (*done, current, *coming)]
-    done = [event._replace(stage="done") for event in done]
+    next_start = None if rollout_status.waiting_for else rollout_status.due_at
+    coming = planned_stops(steps[number + 1 :], next_start)
+    if rollout_status.state == FINISHED:
+        return [row._replace(stage="done") for row in (*done, current, *coming)]
+    done = [row._replace(stage="done") for row in done]
     return [*done, current._replace(stage="current"), *coming]
 
 
-def _note(found: RolloutStatus) -> Note:
-    verdict = found.verdict
-    if found.is_over:
-        text = translate_generated(found.progress.verdict) or str(found)
-        return Note("stopped" if found.state == TAKEN_BACK else "plain", text)
-    if found.state == INTERRUPTED:
+def _note(rollout_status: RolloutStatus) -> Note:
+    verdict = rollout_status.verdict
+    if rollout_status.is_over:
+        text = translate_generated(rollout_status.progress.verdict) or str(rollout_status)
+        return Note("stopped" if rollout_status.state == TAKEN_BACK else "plain", text)
+    if rollout_status.state == INTERRUPTED:
         text = _("The temporary value has kept this step's rule, so a take-back ends that too.")
         headline = _("It goes on when the temporary value has ended.")
-        return Note("waiting", headline, text if found.is_within_temporary_value else "")
+        return Note("waiting", headline, text if rollout_status.is_within_temporary_value else "")
     if verdict.outcome is GuardOutcome.FAILS:
-        headline = _("The guard cannot take it back:") if found.waiting_for else ""
-        return Note("stopped", verdict.reason, f"{headline} {found.waiting_for}".strip())
-    if found.waiting_for:
-        return Note("waiting", _("The step waits."), f"{found.waiting_for} {found.advice}".strip())
-    if not found.rollout.has_guard:
+        headline = _("The guard cannot take it back:") if rollout_status.waiting_for else ""
+        return Note("stopped", verdict.reason, f"{headline} {rollout_status.waiting_for}".strip())
+    if rollout_status.waiting_for:
+        return Note(
+            "waiting",
+            _("The step waits."),
+            f"{rollout_status.waiting_for} {rollout_status.advice}".strip(),
+        )
+    if not rollout_status.rollout.has_guard:
         return Note("plain", _("It has no guard."))
     unwatched = _("It compares only while some visitors have the new value by chance.")
     return {
         GuardOutcome.UNWATCHED: Note("plain", _("The guard does not watch this step."), unwatched),
-        GuardOutcome.PASSES: Note("some", _("The guard sees no harm."), found.counts),
+        GuardOutcome.PASSES: Note("some", _("The guard sees no harm."), rollout_status.counts),
         GuardOutcome.DOUBTS: Note("waiting", _("The guard has doubts."), verdict.reason),
     }.get(verdict.outcome, Note("plain", _("The guard cannot tell yet."), verdict.reason))
 
@@ -122,8 +136,8 @@ def _event(change: Record) -> str:
     comment = comment_in_words(change.note)
     if before.is_off == after.is_off:
         return comment or _("The setting was changed.")
-    what = _("Switched off for everybody.") if after.is_off else _("Resumed.")
-    return f"{what} {comment}"
+    sentence = _("Switched off for everybody.") if after.is_off else _("Resumed.")
+    return f"{sentence} {comment}"
 
 
 @dataclass(frozen=True, slots=True)
@@ -140,26 +154,32 @@ class Chart:
 
     @classmethod
     def of(cls, points: Sequence[Point]) -> Chart | None:
-        rates = [rate for point in points for rate in (point.new, point.old) if rate is not None]
+        rates: list[float] = []
+        for point in points:
+            rates.extend(rate for rate in (point.new, point.old) if rate is not None)
         if not rates:
             return None
-        first, last, top = points[0].at, points[-1].at, max(0.01, *rates)
+        first, last = points[0].at, points[-1].at
+        top = max(0.01, *rates)
         runs = [list(run) for _step, run in groupby(points, lambda point: point.step)]
 
         def x(point: Point) -> str:
-            return f"{WIDTH * (point.at - first) / (last - first) if last > first else WIDTH:.1f}"
+            position = WIDTH * (point.at - first) / (last - first) if last > first else WIDTH
+            return f"{position:.1f}"
 
-        def lines(value: str) -> Iterator[str]:
+        def lines(get_rate: Callable[[Point], float | None]) -> Iterator[str]:
             for run in runs:
-                known = [
-                    (point, rate) for point in run if (rate := getattr(point, value)) is not None
-                ]
-                places = [f"{x(point)} {HEIGHT * (1 - rate / top):.1f}" for point, rate in known]
+                places = []
+                for point in run:
+                    rate = get_rate(point)
+                    if rate is not None:
+                        y = HEIGHT * (1 - rate / top)
+                        places.append(f"{x(point)} {y:.1f}")
                 yield f"M{' L'.join(places)} h0" if places else ""  # h0 draws a single point
 
         return cls(
-            new=" ".join(lines("new")),
-            old=" ".join(lines("old")),
+            new=" ".join(lines(lambda point: point.new)),
+            old=" ".join(lines(lambda point: point.old)),
             steps=" ".join(f"M{x(run[0])} 0 V{HEIGHT}" for run in runs[1:]),
             top=number_format(100 * top, 1),
             start=in_words(moment(first)),
