@@ -36,12 +36,12 @@ from ..schema.masking import revealing_unknown
 from ..writing import gate
 from ..writing.delivery import Write, recording_writes
 from . import database_failures, problems
-from .carried_input import fields_of, fits, is_upload, sealed, take_uploads, unseal
+from .carried_input import fits, inline_uploads, is_upload, posted_fields, seal_fields, unseal
 from .csrf import Continuation, csrf_refusal, lacks_only_token, renew_token
-from .forms.media import media_of
+from .forms.media import media_html
 from .index import CLUSTER_PAGE_NAME, ReadOnlyAdmin, Request
 from .large_forms import limits_for_script, read_form
-from .problems import PageError, PageProblem, lost_files
+from .problems import PageError, PageProblem, with_lost_files_advice
 from .unanswered_saves import UNANSWERED, cluster_problem, has_unanswered_save, show_notices
 
 logger = logging.getLogger("raft_config")
@@ -133,7 +133,7 @@ class PageAdmin:
         if refusal and Continuation(request).may_reach(view):
             renew_token(request)
             refusal = csrf_refusal(request)
-        take_uploads(request)
+        inline_uploads(request)
         is_decrypted = unseal(request)
         if request.POST and not self.admin_site.has_permission(request):
             return self._ask_to_send_again(request, problems.LOGGED_OUT)
@@ -244,7 +244,7 @@ class PageAdmin:
             # model's page.
             "site_has": {name: bool(self.entry(model)) for name, model in ENTRIES.items()},
             "breadcrumbs_are_a_list": django.VERSION >= (6, 1),  # as in the admin's own pages
-            "widget_media": media_of(form, self.model_admin),
+            "widget_media": media_html(form, self.model_admin),
             "form_limits": limits_for_script(),
             "is_single_site": is_single_site(),
             "time_zone": timezone.get_current_timezone_name(),
@@ -324,13 +324,14 @@ def _carried_fields(
 
     If the fields are too large, uploads are dropped and the problem says to choose them again.
     """
-    fields = fields_of(request.POST)
+    fields = posted_fields(request.POST)
     is_anonymous = request.user.is_anonymous
-    typed = list(sealed(fields, all_values=is_anonymous))
+    typed = list(seal_fields(fields, all_values=is_anonymous))
     if fits(typed):
         return typed, problem
     without_uploads = [(name, value) for name, value in fields if not is_upload(value)]
-    return list(sealed(without_uploads, all_values=is_anonymous)), lost_files(problem)
+    typed = list(seal_fields(without_uploads, all_values=is_anonymous))
+    return typed, with_lost_files_advice(problem)
 
 
 def _form_after_failure(request: HttpRequest, *, may_be_stored: bool) -> dict[str, Any]:
@@ -338,8 +339,8 @@ def _form_after_failure(request: HttpRequest, *, may_be_stored: bool) -> dict[st
     problem = database_failures.MAY_BE_STORED if may_be_stored else database_failures.NOT_STORED
     typed, problem = _carried_fields(request, problem)
     if request.FILES.keys() - request.POST.keys():  # a file to import
-        problem = lost_files(problem)
-    buttons = database_failures.buttons_of(request)
+        problem = with_lost_files_advice(problem)
+    buttons = database_failures.posted_buttons(request)
     if may_be_stored:
         buttons[UNANSWERED] = "1"
     rows = database_failures.input_in_words(request)

@@ -33,7 +33,7 @@ SPARE_BYTES: Final = 20_000
 Fields = Iterable[tuple[str, str]]
 
 
-def fields_of(posted: QueryDict) -> list[tuple[str, str]]:
+def posted_fields(posted: QueryDict) -> list[tuple[str, str]]:
     """The posted fields, except the CSRF token and buttons (names that start with "_")."""
     fields: list[tuple[str, str]] = []
     for name, values in posted.lists():
@@ -42,7 +42,7 @@ def fields_of(posted: QueryDict) -> list[tuple[str, str]]:
     return fields
 
 
-def sealed(fields: Fields, *, all_values: bool = False) -> Iterator[tuple[str, str]]:
+def seal_fields(fields: Fields, *, all_values: bool = False) -> Iterator[tuple[str, str]]:
     """Yield the fields, with secrets encrypted. Without a key, declared secrets are left out.
 
     `all_values` encrypts the value of every setting. It is for anonymous users, who must not learn
@@ -64,7 +64,7 @@ def sealed(fields: Fields, *, all_values: bool = False) -> Iterator[tuple[str, s
 
 
 def unseal(request: HttpRequest) -> bool:
-    """Decrypt the fields that `sealed` encrypted, unless the user has typed a new value.
+    """Decrypt the fields that `seal_fields` encrypted, unless the user has typed a new value.
 
     Return False if a field cannot be decrypted.
     """
@@ -76,7 +76,7 @@ def unseal(request: HttpRequest) -> bool:
         name = key.removeprefix(SEALED)
         for token in posted.pop(key):
             try:
-                sealed_name, _, value = _opened(token).partition("\n")
+                sealed_name, _, value = _decode_token(token).partition("\n")
             except (SchemaError, ValueError):
                 sealed_name = value = ""
             if sealed_name != name:
@@ -87,7 +87,7 @@ def unseal(request: HttpRequest) -> bool:
     return is_decrypted
 
 
-def _opened(token: str) -> str:
+def _decode_token(token: str) -> str:
     if token.startswith(UNENCRYPTED):
         return b64decode(token.removeprefix(UNENCRYPTED)).decode()
     return decrypt(token)
@@ -102,11 +102,11 @@ def fits(fields: Fields) -> bool:
 
 
 def is_upload(text: str) -> bool:
-    """Whether `take_uploads` has produced this string."""
+    """Whether `inline_uploads` has produced this string."""
     return text.startswith("data:") and ";name=" in text
 
 
-def take_uploads(request: HttpRequest) -> None:
+def inline_uploads(request: HttpRequest) -> None:
     """Replace each file field's string in `request.POST` with its upload (see FileWidget)."""
     uploads = {name: upload for name, upload in request.FILES.items() if name in request.POST}
     if not uploads:
@@ -114,11 +114,11 @@ def take_uploads(request: HttpRequest) -> None:
     posted = request.POST.copy()
     for name, upload in uploads.items():
         if isinstance(upload, UploadedFile):
-            posted[name] = _text_of(upload)
+            posted[name] = _encode_upload(upload)
     request.POST = posted  # type: ignore[assignment]  # Django's own property takes it
 
 
-def _text_of(upload: UploadedFile) -> str:
+def _encode_upload(upload: UploadedFile) -> str:
     name = upload.name or ""
     if (upload.size or 0) > MAX_FILE_BYTES:  # the form rejects the file, and reports its size
         return f"data:;name={quote(name)};size={upload.size},"

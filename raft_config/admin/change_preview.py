@@ -124,7 +124,7 @@ def without_replaced(consequences: Iterable[Consequence]) -> list[Consequence]:
     ]
 
 
-def said_once(consequences: Sequence[Consequence]) -> list[Consequence]:
+def without_repetitions(consequences: Sequence[Consequence]) -> list[Consequence]:
     """Remove repetition from the consequences that a page shows.
 
     A timeline bar replaces the sentences that say the same, and all overlaps share one warning.

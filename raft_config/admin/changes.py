@@ -263,7 +263,7 @@ def request_rows(
         )
 
 
-def made_rows(
+def applied_rows(
     history: Iterable[records.Change], user: Any, plans: Iterable[Plan]
 ) -> Iterator[ChangeRow]:
     """One row per log entry in `history`. `plans` holds what those entries scheduled."""
@@ -285,7 +285,7 @@ def made_rows(
         )
 
 
-def planning_rows(plans: Iterable[Plan], user: Any) -> Iterator[ChangeRow]:
+def scheduling_rows(plans: Iterable[Plan], user: Any) -> Iterator[ChangeRow]:
     """One row for each entry that scheduled a change or cancelled one."""
     present = records.whole_state()
     pending = {}
@@ -372,7 +372,7 @@ def author_of(note: Note, changed_name: str = "") -> Author:
     return Author(note.user, moment(note.changed_at), note.origin, note.node, comment)
 
 
-def named(names: Iterable[str]) -> str:
+def short_labels(names: Iterable[str]) -> str:
     """The labels of the first few settings, for a page title."""
     return labels_of(sorted(names), MAX_NAMED)
 

@@ -57,8 +57,8 @@ def is_outage(error: DatabaseFailure) -> bool:
     return is_fault_of_database(error) and fault_of(error) is not WriteFault.NO_TABLES
 
 
-def buttons_of(request: HttpRequest) -> dict[str, str]:
-    """The posted buttons, which `fields_of` omits. They identify the requested action."""
+def posted_buttons(request: HttpRequest) -> dict[str, str]:
+    """The posted buttons, which `posted_fields` omits. They identify the requested action."""
     return {name: str(request.POST[name]) for name in request.POST if name.startswith("_")}
 
 

@@ -76,7 +76,7 @@ def read_form(request: HttpRequest, *, is_trusted: bool) -> PageProblem | None:
     except (RequestDataTooBig, TooManyFieldsSent):
         if is_trusted and request.content_type == _PLAIN:
             limit = _own_limit()
-            posted = _parsed(request, limit)
+            posted = _parse_body(request, limit)
         else:
             limit = _djangos_limit()
             posted = None
@@ -88,7 +88,7 @@ def read_form(request: HttpRequest, *, is_trusted: bool) -> PageProblem | None:
     return None
 
 
-def _parsed(request: HttpRequest, limit: Limit) -> QueryDict | None:
+def _parse_body(request: HttpRequest, limit: Limit) -> QueryDict | None:
     body = request.read() if limit.bytes is None else request.read(limit.bytes + 1)
     if limit.bytes and len(body) > limit.bytes:
         return None

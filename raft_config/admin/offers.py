@@ -17,7 +17,7 @@ from ..writing.overlaps import as_correction
 from ..writing.plan import ChangePlan
 from ..writing.schedule_changes import Replacement, datetime_of
 from ..writing.trial import Present
-from .change_preview import WORDING, ChangePreview, said_once, without_replaced
+from .change_preview import WORDING, ChangePreview, without_repetitions, without_replaced
 from .saving import WITHOUT_APPROVAL
 
 CHOSEN_OFFER: Final = "_offer"
@@ -49,7 +49,9 @@ def chosen_key(posted: QueryDict) -> str:
     return posted.get(CHOSEN_OFFER, "")
 
 
-def readings_of(preview: ChangePreview, stored: Mapping[str, Value], user: object) -> list[Offer]:
+def interpretation_offers(
+    preview: ChangePreview, stored: Mapping[str, Value], user: object
+) -> list[Offer]:
     """The offers to correct or to interrupt a temporary value; [] if the change is unambiguous."""
     if not preview.plan.nests:
         return []
@@ -63,14 +65,14 @@ def readings_of(preview: ChangePreview, stored: Mapping[str, Value], user: objec
             label=_("Correct it"),
             plan=correction,
             explanation=_("The present value ends now, and does not come back."),
-            consequences=said_once(without_replaced(corrected.consequences)),
+            consequences=without_repetitions(without_replaced(corrected.consequences)),
         ),
         Offer(
             key=INTERRUPT,
             label=_("Interrupt it"),
             plan=preview.plan,
             explanation=_("The present value comes back afterwards, until its own end."),
-            consequences=said_once(without_replaced(preview.consequences)),
+            consequences=without_repetitions(without_replaced(preview.consequences)),
         ),
     ]
 

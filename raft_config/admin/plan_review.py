@@ -29,12 +29,12 @@ from ..writing.plan import ChangePlan
 from ..writing.rescheduling import Rescheduling
 from ..writing.schedule_changes import Replacement
 from .base import PageAdmin
-from .carried_input import sealed
+from .carried_input import seal_fields
 from .change_preview import WORDING, ChangePreview, EffectsInWords, without_replaced
 from .changes import stored_values
 from .forms.why_and_when import CommentForm, Period
 from .problems import CHANGED_MEANWHILE, PageError, PageProblem, error_page_if_forgotten, message_of
-from .saving import Review, SavingView
+from .saving import ReviewRequirements, SavingView
 from .unanswered_saves import saving
 
 
@@ -58,14 +58,14 @@ class PlanReview(SavingView):
 
     def respond(self) -> HttpResponseBase:
         posted = self.request.POST
-        self._plan()
+        self._refresh_plan()
         if self.plan.is_empty and not self.is_confirmed:  # the page would say "nothing to change"
             try:
                 self._catch_up()
             except RaftConfigError as error:
                 raise PageError(_not_current(error)) from error
         if not self.is_confirmed or "expected" not in posted:
-            suggested = "" if self.review_of(self.plan.names) else self.comment
+            suggested = "" if self.review_requirements(self.plan.names) else self.comment
             if isinstance(self.plan, Replacement) and self.plan.reason:
                 suggested = self.plan.reason  # a restored scheduled change keeps its reason
             self.form = CommentForm(initial={"comment": posted.get("comment", suggested)})
@@ -77,15 +77,15 @@ class PlanReview(SavingView):
 
     def submit(self) -> HttpResponseBase:
         request_id = self.request_id()
-        if response := self.repeated(request_id):
+        if response := self.respond_to_retry(request_id):
             return response
         if not self.is_emergency_stop:
             try:
                 with saving(self.request, self.plan.names, request_id):
                     was_behind = self._catch_up()
             except RaftConfigError as error:
-                return self.refused(error)
-            if was_behind and (response := self.repeated(request_id)):
+                return self.handle_error(error)
+            if was_behind and (response := self.respond_to_retry(request_id)):
                 return response
         if self.plan.is_empty:
             messages.info(self.request, _("The settings already have these values."))
@@ -97,10 +97,11 @@ class PlanReview(SavingView):
     def request_id(self) -> str:
         return self.form.request_id(self.request.get_full_path(), self.request.POST["expected"])
 
-    def review_of(self, names: Sequence[str]) -> Review | None:
+    def review_requirements(self, names: Sequence[str]) -> ReviewRequirements | None:
         """Exclude settings that are only switched off, which needs no reason or approval."""
         changed = {*self.plan.values, *self.plan.texts, *self.plan.reset}
-        return super().review_of([n for n in names if n in changed or not self.plan.switch.get(n)])
+        reviewed = [name for name in names if name in changed or not self.plan.switch.get(name)]
+        return super().review_requirements(reviewed)
 
     def undo_url(self, outcome: Outcome) -> str | None:
         """No link for a `Rescheduling`: it may take several entries, and an undo reverts one."""
@@ -111,10 +112,10 @@ class PlanReview(SavingView):
             return _("The change is scheduled again.")
         return super().effect(effects)
 
-    def refused(self, error: RaftConfigError | ValidationError) -> HttpResponseBase:
+    def handle_error(self, error: RaftConfigError | ValidationError) -> HttpResponseBase:
         if not isinstance(error, ConflictError):
-            return super().refused(error)
-        self._plan()
+            return super().handle_error(error)
+        self._refresh_plan()
         return self.show(CHANGED_MEANWHILE)
 
     def _catch_up(self) -> bool:
@@ -125,25 +126,21 @@ class PlanReview(SavingView):
         catch_up_to_plan()
         was_behind = latest().version != self._version
         if was_behind:
-            self._plan()
+            self._refresh_plan()
         return was_behind
 
-    def _plan(self) -> None:
+    def _refresh_plan(self) -> None:
         """Make the plan from the current values, and note why any setting is left out of it."""
         self._version = latest().version
         with error_page_if_forgotten():
             plan = self.make_plan()
-        self.left_out = {
-            **dict.fromkeys(plan.forbidden, _("You may not change it.")),
-            **dict.fromkeys(
-                plan.from_environment, _("An environment variable of this node sets it.")
-            ),
-            **{
-                name: _("What was stored then %s.") % localized_message(value.problem)
-                for name, value in plan.unreadable.items()
-            },
-            **dict.fromkeys(plan.unknown, _("There is no such setting.")),
-        }
+        self.left_out = dict.fromkeys(plan.forbidden, _("You may not change it."))
+        for name in plan.from_environment:
+            self.left_out[name] = _("An environment variable of this node sets it.")
+        for name, value in plan.unreadable.items():
+            self.left_out[name] = _("What was stored then %s.") % localized_message(value.problem)
+        for name in plan.unknown:
+            self.left_out[name] = _("There is no such setting.")
         self.plan = plan.only({*plan.names} - plan.unreadable.keys())
         period = Period(plan.apply_at, plan.expires_at)
         self.preview = ChangePreview(self.plan, period, stored_values(), self.request.user)
@@ -165,11 +162,11 @@ class PlanReview(SavingView):
             "plan",
             self.title,
             problem,
-            typed=list(sealed([*self.carries.items(), ("expected", self._expected())])),
+            typed=list(seal_fields([*self.carries.items(), ("expected", self._expected())])),
             button=self.button,
             when=self._when_in_words(),
             after=_("From %s") % WORDING.time(start.timestamp()) if start else "",
-            review=self.review_of(self.plan.names),
+            review=self.review_requirements(self.plan.names),
             steps=self.preview.steps(),
             consequences=without_replaced(self.preview.consequences),
             left_out=[(label_of(name), reason) for name, reason in self.left_out.items()],

@@ -32,7 +32,7 @@ class PageProblem:
     detail: str | Promise
     advice: str | Promise
     status: int
-    is_of_cluster: bool = False
+    is_cluster_problem: bool = False
     """Whether the cluster could not answer. The page then shows its state instead of `detail`."""
 
 
@@ -114,10 +114,10 @@ def problem_of(error: RaftConfigError) -> PageProblem:
         return replace(problem, status=HTTPStatus.CONFLICT)
     if isinstance(error, CommandError):
         return problem
-    return replace(problem, status=HTTPStatus.SERVICE_UNAVAILABLE, is_of_cluster=True)
+    return replace(problem, status=HTTPStatus.SERVICE_UNAVAILABLE, is_cluster_problem=True)
 
 
-def lost_files(problem: PageProblem) -> PageProblem:
+def with_lost_files_advice(problem: PageProblem) -> PageProblem:
     """Add the advice to choose the files again, for a page that cannot carry the uploads."""
     return replace(problem, advice=f"{problem.advice} {_('Choose your files again.')}")
 

@@ -30,7 +30,7 @@ from ..writing.outcomes import Outcome, Writable, earlier_outcome, write
 from ..writing.replay import Replay
 from ..writing.undo import can_undo
 from .base import PageAdmin
-from .change_preview import WORDING, EffectsInWords, said_once
+from .change_preview import WORDING, EffectsInWords, without_repetitions
 from .csrf import is_confirmation
 from .forms.why_and_when import CommentForm
 from .problems import INVALID, PageProblem, not_stored, problem_of, visible_errors
@@ -43,7 +43,7 @@ WITHOUT_APPROVAL: Final = "_without_approval"
 """The name of the button that skips the approval in an emergency."""
 
 
-class Review(NamedTuple):
+class ReviewRequirements(NamedTuple):
     """What a page needs to know about a change that requires a reason."""
 
     needing_approval: Sequence[str]
@@ -93,10 +93,10 @@ class SavingView:
         self, template: str, title: str, problem: PageProblem | None, **context: Any
     ) -> HttpResponseBase:
         context.setdefault("form", self.form)
-        context["consequences"] = said_once(context.get("consequences", ()))
+        context["consequences"] = without_repetitions(context.get("consequences", ()))
         return self.page.render(self.request, template, title, problem=problem, **context)
 
-    def review_of(self, names: Sequence[str]) -> Review | None:
+    def review_requirements(self, names: Sequence[str]) -> ReviewRequirements | None:
         """None unless one of these settings is declared with `review` or `approval`."""
         if not self.asks_for_reason:
             return None
@@ -105,16 +105,16 @@ class SavingView:
             return None
         waiting = gate.needing_approval(names)
         may_skip = bool(waiting) and permissions.may_skip_approval(self.request.user)
-        return Review(list(map(label_of, waiting)), may_skip)
+        return ReviewRequirements(list(map(label_of, waiting)), may_skip)
 
-    def has_reason(self, names: Sequence[str]) -> bool:
+    def validate_reason(self, names: Sequence[str]) -> bool:
         """Whether the form has a comment or needs none. If one is missing, add an error."""
-        if self.form.cleaned_data["comment"] or not self.review_of(names):
+        if self.form.cleaned_data["comment"] or not self.review_requirements(names):
             return True
         self.form.add_error("comment", _("Give the reason for this change."))
         return False
 
-    def refused(self, error: RaftConfigError | ValidationError) -> HttpResponseBase:
+    def handle_error(self, error: RaftConfigError | ValidationError) -> HttpResponseBase:
         """Return the page to show after `propose` has raised `error`."""
         if not isinstance(error, ValidationError):
             return self.show(problem_of(error))
@@ -133,7 +133,7 @@ class SavingView:
         """Write, then redirect; or show the page again with the error."""
         if not self.is_confirmed:  # an unconfirmed form may lack a valid CSRF token
             raise PermissionDenied
-        if not self.has_reason(names):
+        if not self.validate_reason(names):
             return self.show(INVALID)
         is_emergency = WITHOUT_APPROVAL in self.request.POST
         if is_emergency and not permissions.may_skip_approval(self.request.user):
@@ -148,7 +148,7 @@ class SavingView:
             ):
                 outcome = write(make_plan, author, self._describe, may_wait=self.may_wait)
         except (RaftConfigError, ValidationError) as error:
-            return self.refused(error)
+            return self.handle_error(error)
         if not (outcome.waiting or outcome.is_retry):
             user = username_of(self.request.user)
             logger.info("User %.300r changed %s at index %d", user, ", ".join(names), outcome.index)
@@ -161,7 +161,7 @@ class SavingView:
     def _describe(self, plan: Writable | Replay) -> Effects:
         return plan.effects(self.request.user, WORDING)
 
-    def repeated(self, request_id: str) -> HttpResponseBase | None:
+    def respond_to_retry(self, request_id: str) -> HttpResponseBase | None:
         """The response to a retry of a form that is already saved, otherwise None.
 
         This is for pages that build their plan before they call `save`.
@@ -189,12 +189,12 @@ class SavingView:
             )
             messages.warning(self.request, text % labels_of(changed))
         else:
-            self.say_saved(outcome)
+            self.report_saved(outcome)
         for consequence in if_muted():
             messages.warning(self.request, consequence.text)
         return HttpResponseRedirect(self.next_url(names))
 
-    def say_saved(self, outcome: Outcome) -> None:
+    def report_saved(self, outcome: Outcome) -> None:
         """Say what has changed, with a link to undo it."""
         if not outcome.names:
             messages.info(self.request, _("The settings already have these values."))

@@ -63,7 +63,7 @@ class FlagNode(template.Node):
     def render(self, context: template.Context) -> str:
         # As in django-waffle, a bare word that is not a variable is used as the flag's name.
         name = self.name.resolve(context, ignore_failures=True) or self.name.token
-        is_on = _flags().flag_is_active(_request_of(context), str(name))
+        is_on = _flags().flag_is_active(_request_from(context), str(name))
         nodelist = self.if_on if is_on else self.if_off
         return nodelist.render(context)
 
@@ -74,7 +74,7 @@ def _flags() -> ModuleType:
     return import_module("raft_config.flags")
 
 
-def _request_of(context: template.Context) -> Any:
+def _request_from(context: template.Context) -> Any:
     """The request that the template was given, or None for the current visitor."""
     request = context.get("request")
     if hasattr(request, "META"):  # a project may use the name "request" for something else

@@ -7,7 +7,12 @@ import time_machine
 from django.core.validators import MaxValueValidator, MinValueValidator
 
 from raft_config import Conditional, Setting, config, history
-from raft_config.admin.change_preview import WORDING, EffectsInWords, said_once, without_replaced
+from raft_config.admin.change_preview import (
+    WORDING,
+    EffectsInWords,
+    without_repetitions,
+    without_replaced,
+)
 from raft_config.admin.forms.inputs import field_of
 from raft_config.admin.settings.details import SettingDetails
 from raft_config.admin.settings.row import Row
@@ -72,12 +77,12 @@ def test_request_follows_the_value(declare, admin_user):
     with pytest.raises(AwaitingApprovalError):
         config.set("KEY", 20, user=admin_user, comment="More")
     assert line() == ("10", "admin requests 20")
-    assert not Summary(details()).needs_person
-    assert Summary(details(to_answer=current_state("KEY").requests)).needs_person
+    assert not Summary(details()).needs_attention
+    assert Summary(details(to_answer=current_state("KEY").requests)).needs_attention
 
 
 def test_rule_with_a_missing_group_needs_a_person():
-    assert Summary(details(missing=["It names a group that does not exist."])).needs_person
+    assert Summary(details(missing=["It names a group that does not exist."])).needs_attention
 
 
 def test_plan_of_a_setting_that_is_off_says_that_visitors_do_not_get_it():
@@ -179,7 +184,9 @@ def sale(value, start, end, **others):
 
 
 def shown(plan):
-    return [(one.kind.value, one.text) for one in said_once(plan.effects(None, WORDING)[1])]
+    return [
+        (one.kind.value, one.text) for one in without_repetitions(plan.effects(None, WORDING)[1])
+    ]
 
 
 def test_sentence_of_a_single_sale_has_its_period_and_what_returns():
@@ -248,7 +255,7 @@ def test_only_a_change_with_a_time_is_warned_of_a_missing_driver(monkeypatch):
 
 def test_period_is_said_in_words_if_there_is_no_bar():
     period = Consequence(ConsequenceKind.PERIOD, "", "In force from noon.")
-    assert said_once([period]) == [period]
+    assert without_repetitions([period]) == [period]
 
 
 def test_list_with_other_items_than_lines_can_hold_is_typed_as_json(declare):

@@ -29,7 +29,9 @@ def test_only_somebody_who_may_skip_an_approval_is_offered_that_and_only_where_o
     def may_skip(user, name):
         request = rf.get("/")
         request.user = user
-        return SavingView(admin.site.get_model_admin(StoredValue), request).review_of([name])[1]
+        return SavingView(admin.site.get_model_admin(StoredValue), request).review_requirements(
+            [name]
+        )[1]
 
     boss, editor = User.objects.create_superuser("boss"), User.objects.create_user("editor")
     assert [may_skip(boss, "PRICE"), may_skip(boss, "BANNER"), may_skip(editor, "PRICE")] == [

@@ -35,7 +35,7 @@ MAX_GAP_SECONDS = 3 * SAMPLE_SECONDS
 
 
 @dataclass(frozen=True, slots=True)
-class Spot:
+class NodeMarker:
     """A node in the diagram."""
 
     seen: MemberOverview
@@ -75,7 +75,7 @@ class Link:
 
 @dataclass(frozen=True, slots=True)
 class Drawing:
-    spots: tuple[Spot, ...]
+    markers: tuple[NodeMarker, ...]
     links: tuple[Link, ...]
     description: str
     """The diagram's alternative text."""
@@ -83,23 +83,25 @@ class Drawing:
     @property
     def view_box(self) -> str:
         """The bounding box, including the labels."""
-        top = min((spot.y for spot in self.spots), default=CENTRE_Y) - 78
-        bottom = max((spot.y for spot in self.spots), default=CENTRE_Y) + 76
+        top = min((marker.y for marker in self.markers), default=CENTRE_Y) - 78
+        bottom = max((marker.y for marker in self.markers), default=CENTRE_Y) + 76
         return f"0 {top:.0f} {WIDTH} {bottom - top:.0f}"
 
 
 def draw(overview: ClusterOverview) -> Drawing:
     """Draw the nodes in a ring, in the order of their ids, so that each keeps its place."""
-    spots = tuple(_spot(overview, seen, place) for place, seen in enumerate(overview.nodes))
-    leader = next((spot for spot in spots if spot.seen.node_id == overview.leader_id), None)
+    markers = tuple(_marker(overview, seen, place) for place, seen in enumerate(overview.nodes))
+    leader = next((marker for marker in markers if marker.seen.node_id == overview.leader_id), None)
     links = []
     if leader is not None:
-        links = [_link(leader, spot) for spot in spots if spot is not leader]
-    description = "; ".join(f"{spot.seen.node_id}: {spot.role}, {spot.detail}" for spot in spots)
-    return Drawing(spots, tuple(links), description)
+        links = [_link(leader, marker) for marker in markers if marker is not leader]
+    description = "; ".join(
+        f"{marker.seen.node_id}: {marker.role}, {marker.detail}" for marker in markers
+    )
+    return Drawing(markers, tuple(links), description)
 
 
-def _spot(overview: ClusterOverview, seen: MemberOverview, place: int) -> Spot:
+def _marker(overview: ClusterOverview, seen: MemberOverview, place: int) -> NodeMarker:
     count = len(overview.nodes)
     x: float = CENTRE_X
     y: float = CENTRE_Y
@@ -113,7 +115,7 @@ def _spot(overview: ClusterOverview, seen: MemberOverview, place: int) -> Spot:
         kind = "unsure"
         if seen.lag_entries is None:
             detail = _("may be behind")
-    return Spot(seen=seen, x=x, y=y, kind=kind, role=role, detail=detail)
+    return NodeMarker(seen=seen, x=x, y=y, kind=kind, role=role, detail=detail)
 
 
 def _kind(seen: MemberOverview, *, is_leader: bool) -> tuple[str, str]:
@@ -142,7 +144,7 @@ def _detail(seen: MemberOverview) -> str:
     return _("nothing known")
 
 
-def _link(leader: Spot, other: Spot) -> Link:
+def _link(leader: NodeMarker, other: NodeMarker) -> Link:
     """From edge to edge, so that the line does not cross the labels in the circles."""
     length = math.hypot(other.x - leader.x, other.y - leader.y)
     along_x = (other.x - leader.x) / length * (NODE_RADIUS + 4)
@@ -248,7 +250,7 @@ def _graph(
         name=name,
         title=title,
         lines=lines,
-        area=tuple(_closed(run, line, now) for run, line in zip(runs, lines, strict=True)),
+        area=tuple(_area_path(run, line, now) for run, line in zip(runs, lines, strict=True)),
         caption=caption,
     )
 
@@ -273,7 +275,7 @@ def _path(run: Sequence[Point], now: float, top: float) -> str:
     return "M" + " L".join(f"{x:.1f} {y:.1f}" for x, y in places)
 
 
-def _closed(run: Sequence[Point], line: str, now: float) -> str:
+def _area_path(run: Sequence[Point], line: str, now: float) -> str:
     first, last = _x(run[0][0], now), _x(run[-1][0], now)
     return f"{line} L{last:.1f} {GRAPH_HEIGHT} L{first:.1f} {GRAPH_HEIGHT} Z"
 

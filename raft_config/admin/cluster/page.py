@@ -98,7 +98,8 @@ class ClusterPages(PageAdmin):
             "headline": headlines.headline(cluster),
             "warnings": headlines.warnings(cluster),
             "nodes": [
-                (spot, headlines.whether_to_stop(cluster, spot.seen)) for spot in drawing.spots
+                (marker, headlines.whether_to_stop(cluster, marker.seen))
+                for marker in drawing.markers
             ],
             "drawing": drawing,
             "tables": tables,

@@ -37,7 +37,7 @@ class ConditionInput(forms.Textarea):
     """
 
     def get_context(self, name: str, value: Any, attrs: dict[str, Any] | None) -> dict[str, Any]:
-        clauses = _for_builder(_with_commas(value or ""))
+        clauses = _clauses_as_json(_with_commas(value or ""))
         own_attrs = {"aria-label": _("For"), "dir": "ltr", "rows": 1, "data-raft-clauses": clauses}
         return super().get_context(name, value, {**(attrs or {}), **own_attrs})
 
@@ -54,10 +54,10 @@ class ConditionField(forms.CharField):
         text = super().to_python(value) or ""
         if text != self.initial:
             text = _with_commas(text)
-        if clauses := _built(text):
+        if clauses := _clauses_from_json(text):
             if not all(clause.attribute and all(clause.operands) for clause in clauses):
                 raise forms.ValidationError(_("Finish this condition, or remove it."))
-            text = str(Condition(tuple(map(_with_points, clauses))))
+            text = str(Condition(tuple(map(_with_decimal_points, clauses))))
         try:
             return str(parse_condition(text)) if text else ""
         except SchemaError as error:
@@ -97,7 +97,7 @@ def _with_commas(text: str) -> str:
     return joined
 
 
-def _built(sent: str) -> tuple[Clause, ...]:
+def _clauses_from_json(sent: str) -> tuple[Clause, ...]:
     """Parse the clauses that rules.js submitted as JSON; return () for any other input."""
     with suppress(SchemaError, IndexError, TypeError, ValueError):
         clauses = []
@@ -109,7 +109,7 @@ def _built(sent: str) -> tuple[Clause, ...]:
     return ()
 
 
-def _with_points(clause: Clause) -> Clause:
+def _with_decimal_points(clause: Clause) -> Clause:
     """Turn decimal commas into points. Raises ValidationError for an ambiguous number: 1,000."""
     if clause.operator not in ORDERS:
         return clause
@@ -122,10 +122,10 @@ def _with_points(clause: Clause) -> Clause:
     return clause
 
 
-def _for_builder(text: str) -> str:
+def _clauses_as_json(text: str) -> str:
     """The clauses as JSON, even incomplete ones; "null" if the condition is edited as text."""
     try:
-        clauses = _built(text)
+        clauses = _clauses_from_json(text)
         is_from_builder = bool(clauses)
         if not is_from_builder and text.strip():
             clauses = parse_condition(text).clauses

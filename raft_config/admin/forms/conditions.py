@@ -68,7 +68,7 @@ class ConditionsForm(SettingsForm):
         sent_numbers = row_numbers(self.posted)
         self.has_rules = not self.is_bound or bool(sent_numbers) or HAS_RULES in self.posted
         # After a conflict, the inputs still belong to the page from before the conflict.
-        self.before = self._whole(self.conflicting.get(name, self.seen[name]))
+        self.before = self._as_conditional(self.conflicting.get(name, self.seen[name]))
         cases = {str(number): case for number, case in enumerate(self.before.cases)}
         if self.is_bound:
             self.numbers = sent_numbers
@@ -90,7 +90,7 @@ class ConditionsForm(SettingsForm):
         field.help_text = ""
         return {IF + number: ConditionField(label=self.name, initial=text), THEN + number: field}
 
-    def _whole(self, shown: Shown) -> Conditional:
+    def _as_conditional(self, shown: Shown) -> Conditional:
         state = state_in(self.name, shown.text)
         if state.problem and shown.text:
             return decode_each(self.setting, shown.text)
@@ -101,8 +101,8 @@ class ConditionsForm(SettingsForm):
         is_reset = bool(self.posted.get(RESET + name))
         return bool(state_in(name, self.seen[name].text).problem) and not is_reset
 
-    def _came_back_as(self, name: str, shown: Shown) -> bool:
-        return not self._repairs(name) and super()._came_back_as(name, shown)
+    def _is_submitted_as_shown(self, name: str, shown: Shown) -> bool:
+        return not self._repairs(name) and super()._is_submitted_as_shown(name, shown)
 
     def _would_lose_rules(self, name: str) -> bool:
         return not self.has_rules and super()._would_lose_rules(name)
@@ -167,7 +167,7 @@ class ConditionsForm(SettingsForm):
         return repr(first_json) != repr(second_json)
 
     @property
-    def whole(self) -> Conditional | None:
+    def conditional(self) -> Conditional | None:
         """The submitted value with its rules; None if any part is invalid."""
         if self.cases is None or VALUE + self.name not in self.cleaned_data:
             return None
@@ -176,14 +176,14 @@ class ConditionsForm(SettingsForm):
     def typed_values(self) -> dict[str, Any]:
         if not self.changes_rules:
             return super().typed_values()
-        return {} if self.whole is None else {self.name: self.whole}
+        return {} if self.conditional is None else {self.name: self.conditional}
 
     def field_for_errors(self, name: str) -> str | None:
         return None if self.changes_rules else super().field_for_errors(name)
 
     def _is_untouched(self, name: str, shown: Shown) -> bool:
         if self.changes_rules and (
-            self.cases is None or self._differ(self.cases, list(self._whole(shown).cases))
+            self.cases is None or self._differ(self.cases, list(self._as_conditional(shown).cases))
         ):
             return False
         return super()._is_untouched(name, shown)

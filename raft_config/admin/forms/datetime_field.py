@@ -87,12 +87,12 @@ class LocalDateTimeField(WrappedField):
         return self.inner.prepare_value(value)
 
     def to_python(self, value: Any) -> Any:
-        return self._parse(value, self._zone_of(value))
+        return self._parse(value, self._unambiguous_zone(value))
 
     def clean(self, value: Any) -> Any:
         if self.disabled:
             return self.initial
-        self.inner.time_zone = self._zone_of(value)
+        self.inner.time_zone = self._unambiguous_zone(value)
         try:
             return self.inner.clean(value)
         finally:
@@ -111,7 +111,7 @@ class LocalDateTimeField(WrappedField):
         sent = [moment.timestamp() if moment else moment for moment in meanings]
         return not self.disabled and shown not in sent
 
-    def _zone_of(self, data: Any) -> tzinfo:
+    def _unambiguous_zone(self, data: Any) -> tzinfo:
         """A zone in which the time is unambiguous. Raises ValidationError if there is none."""
         local = self._local_time(data)
         if local is None:

@@ -22,8 +22,13 @@ from ...schema.kinds import BUILTIN
 from ...schema.text import read_duration
 from .datetime_field import LocalDateTimeField
 from .media import is_editor, stand_in
-from .own_widgets import is_back_as_shown, is_of_project, read_under, reads_in_its_own_way
-from .unreadable import UnreadableValue, showing
+from .own_widgets import (
+    has_custom_value_lookup,
+    is_project_code,
+    is_submitted_unchanged,
+    read_by_setting_name,
+)
+from .unreadable import UnreadableValue, with_unreadable_value
 from .wrapped_fields import DurationField, JSONTextField
 
 _DAY: Final = r"\d{4}-\d\d-\d\d"
@@ -60,14 +65,14 @@ def field_of(
     to hold too.
     """
     if isinstance(value, UnreadableValue):
-        return showing(field_of(name, setting, setting.default, key), setting, value)
+        return with_unreadable_value(field_of(name, setting, setting.default, key), setting, value)
     field = setting.formfield()
     field.label = name
     if not setting.is_secret:
         field.initial = value
         field = _with_input(field, setting, key, data, with_editor=with_editor)
-    if reads_in_its_own_way(field.widget):
-        read_under(name, field.widget)
+    if has_custom_value_lookup(field.widget):
+        read_by_setting_name(name, field.widget)
     return field
 
 
@@ -90,9 +95,9 @@ def _with_input(
         add_missing_choices(field, [value, None] if setting.nullable else [value])
     elif isinstance(field.widget, forms.MultiWidget):
         parts = zip(field.widget.widgets, _texts(field), strict=True)
-        field.widget.widgets = [_holding(widget, [text]) for widget, text in parts]
+        field.widget.widgets = [_widget_that_holds(widget, [text]) for widget, text in parts]
     else:
-        _fit(field, setting, (data or {}).get(key, ""))
+        _adapt_widget(field, setting, (data or {}).get(key, ""))
     if data and isinstance(field, LocalDateTimeField):
         field.read_extra_inputs(data)
     if lacks_editor:
@@ -110,7 +115,7 @@ def _wrapped(field: forms.Field, setting: Setting[Any], key: str) -> forms.Field
     if is_datetime and setting.kind.stored == "datetime" and is_aware(now()):
         return LocalDateTimeField(field, key)
     is_plain = type(field.widget) in (forms.TextInput, forms.Textarea)
-    if not is_plain or is_of_project(type(field).__bases__[-1]):  # see `setting_field`
+    if not is_plain or is_project_code(type(field).__bases__[-1]):  # see `setting_field`
         return field
     if isinstance(field, forms.JSONField):
         return JSONTextField(field, setting)
@@ -127,7 +132,7 @@ def number_input(attrs: Mapping[str, Any]) -> forms.Widget:
     return forms.TextInput({"class": "raft-number", "inputmode": "decimal", **attrs})
 
 
-def _fit(field: forms.Field, setting: Setting[Any], sent: str) -> None:
+def _adapt_widget(field: forms.Field, setting: Setting[Any], sent: str) -> None:
     widget = field.widget
     value = field.initial
     kind = getattr(widget, "input_type", None)
@@ -146,10 +151,10 @@ def _fit(field: forms.Field, setting: Setting[Any], sent: str) -> None:
             widget.attrs["inputmode"] = "decimal"
     field.widget = widget
     initial_texts = _texts(field)
-    field.widget = _holding(widget, [*initial_texts, sent or initial_texts[0]])
+    field.widget = _widget_that_holds(widget, [*initial_texts, sent or initial_texts[0]])
 
 
-def _holding(widget: Any, texts: list[str]) -> forms.Widget:
+def _widget_that_holds(widget: Any, texts: list[str]) -> forms.Widget:
     """The widget, or a plainer one that can hold each of the strings."""
     for name in CONSTRAINTS:
         widget.attrs.pop(name, None)
@@ -223,7 +228,7 @@ def is_untouched(
         if field.has_other_fold:
             return False
     shown = [re.sub(r"\r\n?", "\n", text) for text in _texts(field)]
-    if reads_in_its_own_way(field.widget) and is_back_as_shown(field, shown[0], key, data):
+    if has_custom_value_lookup(field.widget) and is_submitted_unchanged(field, shown[0], key, data):
         return True
     sent = field.widget.value_from_datadict(data, {}, key)
     if isinstance(field.widget, forms.MultiWidget):

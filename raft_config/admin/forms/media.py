@@ -32,7 +32,7 @@ def stand_in(editor: forms.Widget) -> forms.Widget:
     return forms.Textarea()
 
 
-def media_of(form: forms.BaseForm | None, admin: ModelAdmin[Any]) -> list[SafeString]:
+def media_html(form: forms.BaseForm | None, admin: ModelAdmin[Any]) -> list[SafeString]:
     """The HTML of a form's Media, preceded by the admin's own; [] if the form has no Media.
 
     The HTML is split at each point where the template inserts a Content-Security-Policy nonce.

@@ -15,16 +15,16 @@ from django import forms
 from django.http import QueryDict
 
 
-def is_of_project(code: Any) -> bool:
+def is_project_code(code: Any) -> bool:
     """Whether a class or function is defined outside Django and raft_config."""
     return code.__module__.partition(".")[0] not in ("django", "raft_config")
 
 
-def reads_in_its_own_way(widget: forms.Widget) -> bool:
-    return is_of_project(type(widget).value_from_datadict)
+def has_custom_value_lookup(widget: forms.Widget) -> bool:
+    return is_project_code(type(widget).value_from_datadict)
 
 
-def read_under(name: str, widget: forms.Widget) -> None:
+def read_by_setting_name(name: str, widget: forms.Widget) -> None:
     """Make the widget read what was posted as if its inputs were named after the setting."""
     read = widget.value_from_datadict
 
@@ -38,7 +38,9 @@ def read_under(name: str, widget: forms.Widget) -> None:
     widget.value_from_datadict = read_renamed  # type: ignore[assignment,method-assign]
 
 
-def is_back_as_shown(field: forms.Field, shown: str, key: str, data: Mapping[str, Any]) -> bool:
+def is_submitted_unchanged(
+    field: forms.Field, shown: str, key: str, data: Mapping[str, Any]
+) -> bool:
     """Whether the widget has a single input, and it was submitted with its initial string.
 
     This bypasses `value_from_datadict`: for the asterisks in a rule or a scheduled change, the

@@ -101,7 +101,7 @@ class StartForm(CommentForm):
             if not cleaned_data.get(IF + number):
                 continue
             try:
-                duration = _length(
+                duration = _parse_duration(
                     cleaned_data.get(AMOUNT + number, ""), cleaned_data.get(UNIT + number, "")
                 )
                 cleaned_data["steps"].append((cleaned_data[IF + number], duration))
@@ -135,7 +135,7 @@ def _with_units(data: QueryDict) -> QueryDict:
     return data
 
 
-def _length(amount: str, unit: str) -> timedelta:
+def _parse_duration(amount: str, unit: str) -> timedelta:
     try:
         seconds = round(parse_decimal(amount) * seconds_in(unit))
     except (ArithmeticError, KeyError, ValueError) as error:

@@ -24,7 +24,7 @@ from ...schema import Setting
 from ...state_machine import Value, has_conditions
 from ...writing.plan import ChangePlan
 from .inputs import field_of, is_untouched
-from .shown import Shown, dump_shown, load_shown, shown_of, value_of
+from .shown import Shown, decode_shown, dump_shown, load_shown, shown_state
 from .why_and_when import WhenForm
 
 VALUE: Final = "value-"
@@ -56,11 +56,11 @@ class SettingsForm(WhenForm):
         conflicts = load_shown(self.posted.get("conflicts"))
         self.is_outdated = not shown or conflicts is None or not shown.keys() <= settings.keys()
         """Whether the hidden fields are invalid: the page is from another release, or forged."""
-        self.seen = self._known(shown)
+        self.seen = self._only_known(shown)
         if self.is_outdated:  # keep what was typed, and compare it with the current values
             typed = {name: state for name, state in self.present().items() if self._is_sent(name)}
             self.seen = typed | self.seen
-        self.conflicting = self._known(conflicts)
+        self.conflicting = self._only_known(conflicts)
         """For each setting that somebody else changed too: what the page had shown before."""
         for name in self.seen:
             self._add(name, settings[name])
@@ -75,16 +75,16 @@ class SettingsForm(WhenForm):
         """What a freshly loaded page would show."""
         settings = self.settings.items()
         return {
-            name: shown_of(setting, setting_state_of(name, self.stored))
+            name: shown_state(setting, setting_state_of(name, self.stored))
             for name, setting in settings
         }
 
-    def overtaken(self, names: Iterable[str]) -> list[str]:
+    def changed_since_shown(self, names: Iterable[str]) -> list[str]:
         """The names that somebody has changed since the page was shown."""
         present = self.present()
         return [name for name in names if present[name].index != self.seen[name].index]
 
-    def _known(self, shown: Mapping[str, Shown] | None) -> dict[str, Shown]:
+    def _only_known(self, shown: Mapping[str, Shown] | None) -> dict[str, Shown]:
         if not shown:
             return {}
         return {name: state for name, state in shown.items() if name in self.settings}
@@ -94,11 +94,11 @@ class SettingsForm(WhenForm):
 
     def _add(self, name: str, setting: Setting[Any]) -> None:
         seen = self.seen[name]
-        value = value_of(setting, seen.text)
+        value = decode_shown(setting, seen.text)
         field = self.fields[VALUE + name] = field_of(
             name, setting, value, VALUE + name, self.posted, with_editor=self.has_editors
         )
-        if self.is_bound and self._came_back_as(name, seen):
+        if self.is_bound and self._is_submitted_as_shown(name, seen):
             # Skip the project's field and validators: an untouched value that they reject must not
             # prevent other values from being saved.
             kept = None if setting.is_secret else value
@@ -201,13 +201,13 @@ class SettingsForm(WhenForm):
         return frozenset(names)
 
     def _is_untouched(self, name: str, shown: Shown) -> bool:
-        return self._came_back_as(name, shown)
+        return self._is_submitted_as_shown(name, shown)
 
-    def _came_back_as(self, name: str, shown: Shown) -> bool:
+    def _is_submitted_as_shown(self, name: str, shown: Shown) -> bool:
         """Whether the value's input was submitted exactly as it was shown."""
         if (name, shown) not in self._untouched:
             setting = self.settings[name]
-            value = value_of(setting, shown.text)
+            value = decode_shown(setting, shown.text)
             self._untouched[name, shown] = is_untouched(
                 name, setting, value, VALUE + name, self.data, with_editor=self.has_editors
             )
@@ -231,7 +231,9 @@ class SettingsForm(WhenForm):
     def only_touched(self) -> SettingsForm:
         """A copy of the form with only the settings that were touched, if there are any."""
         typed_or_conflicting = self.typed_names.union(self.conflicting)
-        touched = [name for name in self.seen if name in typed_or_conflicting or self._is_reset(name)]
+        touched = [
+            name for name in self.seen if name in typed_or_conflicting or self._is_reset(name)
+        ]
         if not touched:
             return self
         kept_prefixes = tuple(

@@ -50,7 +50,7 @@ def _parse_pair(name: str, pair: Any) -> Shown:
     return Shown(index, text)
 
 
-def shown_of(setting: Setting[Any], state: SettingState) -> Shown:
+def shown_state(setting: Setting[Any], state: SettingState) -> Shown:
     """What a page shows of a setting. If it is switched off, that is the value it will resume."""
     text = state.value_text
     if setting.is_secret:
@@ -64,7 +64,7 @@ def shown_of(setting: Setting[Any], state: SettingState) -> Shown:
     return Shown(state.index, text)
 
 
-def value_of(setting: Setting[Any], text: str | None) -> Any:
+def decode_shown(setting: Setting[Any], text: str | None) -> Any:
     """Decode an encoded value, perhaps to an `UnreadableValue`; None gives the default."""
     if text is None:
         return setting.default

@@ -67,7 +67,9 @@ def _decode(setting: Setting[Any], stored_type: Any, raw: Any) -> Any:
     return UnreadableValue(raw)
 
 
-def showing(field: forms.Field, setting: Setting[Any], value: UnreadableValue) -> forms.Field:
+def with_unreadable_value(
+    field: forms.Field, setting: Setting[Any], value: UnreadableValue
+) -> forms.Field:
     """Return the field with `value` as its initial value, or a text field if it cannot hold it."""
     stored = value.stored
     if isinstance(field, JSONTextField):

@@ -29,7 +29,7 @@ def _day(label: Any) -> forms.DateField:
         label=label,
         input_formats=["%Y-%m-%d"],
         widget=forms.DateInput(attrs={"type": "date"}, format="%Y-%m-%d"),
-        validators=[_between_days],
+        validators=[_validate_day],
     )
 
 
@@ -38,7 +38,7 @@ def _index(least: int = 0) -> forms.IntegerField:
     return forms.IntegerField(required=False, min_value=least, max_value=MAX_INTEGER, widget=widget)
 
 
-def _between_days(day: dt.date) -> None:
+def _validate_day(day: dt.date) -> None:
     if not FIRST_DAY <= day <= LAST_DAY:
         raise forms.ValidationError(_("Enter a day from %(first)s on.") % {"first": FIRST_DAY})
 

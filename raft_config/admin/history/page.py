@@ -38,7 +38,15 @@ from ...writing.reverts import plan_restore
 from ...writing.schedule_changes import Cancellation, Replacement
 from ...writing.undo import made_at, plan_undo, undo_in_words
 from ..base import PageAdmin
-from ..changes import ChangeRow, author_of, made_rows, named, planning_rows, request_rows, step_of
+from ..changes import (
+    ChangeRow,
+    applied_rows,
+    author_of,
+    request_rows,
+    scheduling_rows,
+    short_labels,
+    step_of,
+)
 from ..csrf import accepts_continuation
 from ..plan_review import PlanReview
 from ..problems import PageError, PageProblem, bad_request, error_page_if_forgotten, not_found
@@ -56,14 +64,14 @@ def _changes_at(index: int, visible: Collection[str] | None) -> list[records.Cha
     return records.changes(names=visible, after_index=index - 1, before_index=index + 1)
 
 
-def _point(index: int, changes: Sequence[records.Change]) -> str:
+def _describe_index(index: int, changes: Sequence[records.Change]) -> str:
     """Describe an index by the time of its changes, or by number if the user may see none."""
     if changes:
         return _("After the change of %s") % author_of(changes[0].note).when
     return _("After index %d") % index
 
 
-def _undo_of(earlier: StateBeforeEntry) -> ChangePlan | Cancellation | None:
+def _try_plan_undo(earlier: StateBeforeEntry) -> ChangePlan | Cancellation | None:
     try:
         return plan_undo(earlier.index, earlier)
     except InvalidCommandError:
@@ -101,7 +109,7 @@ class HistoryPages(PageAdmin):
             before = form.cleaned_data["before"]
             all_plans = records.plans(names=names, after_index=after, before_index=before)
             plans = list(islice(all_plans, MAX_PLANS))
-            other_rows = list(planning_rows(plans, request.user))
+            other_rows = list(scheduling_rows(plans, request.user))
             if gate.is_in_use():
                 index_range = (after + 1, (before or MAX_INTEGER) - 1)
                 events = requests.events(MAX_PLANS, index__range=index_range)
@@ -109,7 +117,7 @@ class HistoryPages(PageAdmin):
         # The end of a temporary change is shown in the row of that change.
         ends = _end_times(changes, other_rows)
         entries = [
-            row.until(ends.get(row.index)) for row in made_rows(changes, request.user, plans)
+            row.until(ends.get(row.index)) for row in applied_rows(changes, request.user, plans)
         ]
         for row in other_rows:
             is_shown_already = row.kind != "request" and row.index in ends
@@ -156,13 +164,13 @@ class HistoryPages(PageAdmin):
             for name, texts in differences.items()
             if visible is None or name in visible
         ]
-        before = in_words(then) if then else _point(first, _changes_at(first, visible))
+        before = in_words(then) if then else _describe_index(first, _changes_at(first, visible))
         if later:
             after = in_words(later)
         elif is_now:
             after = _("Now")
         else:
-            after = _point(last, _changes_at(last, visible))
+            after = _describe_index(last, _changes_at(last, visible))
         may_restore = is_now and permissions.changeable(request.user)
         return {
             "steps": steps,
@@ -178,7 +186,7 @@ class HistoryPages(PageAdmin):
         earlier = StateBeforeEntry(index)
         visible = visible_names(request.user)
         with error_page_if_forgotten():
-            undo = _undo_of(earlier)
+            undo = _try_plan_undo(earlier)
         entry = earlier.entry
         names = {present_names().get(change.name, change.name) for change in earlier.made}
         if earlier.planned:
@@ -198,14 +206,14 @@ class HistoryPages(PageAdmin):
         only = [] if isinstance(undo, Replacement) else request.GET.getlist("name")
 
         def make_plan() -> ChangePlan:
-            plan = _undo_of(StateBeforeEntry(index)) if request.POST else undo
+            plan = _try_plan_undo(StateBeforeEntry(index)) if request.POST else undo
             if not isinstance(plan, ChangePlan):
                 plan = ChangePlan({})
             if only:
                 plan = plan.only(only)
             return plan.limited_to(request.user)
 
-        title = _("Undo: %s") % named(names.intersection(only or names))
+        title = _("Undo: %s") % short_labels(names.intersection(only or names))
         note = undo_in_words(entry.note)
         return PlanReview(self, request, title, _("Undo"), note, make_plan).respond()
 
@@ -214,7 +222,7 @@ class HistoryPages(PageAdmin):
         """Restore all settings to their state after the entry at `index`."""
         self._require_index(index)
         changes = _changes_at(index, visible_names(request.user))
-        title = _("Restore everything: %s") % _point(index, changes)
+        title = _("Restore everything: %s") % _describe_index(index, changes)
         note = _("Restores the settings as of %s.") % made_at(changes[0].note) if changes else ""
 
         def make_plan() -> ChangePlan:

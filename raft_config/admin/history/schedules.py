@@ -22,15 +22,15 @@ from ...writing.schedule_changes import Cancellation, find_scheduled, plan_end
 from ...writing.successors import find_successor
 from ...writing.undo import plan_undo
 from ..base import PageAdmin
-from ..carried_input import fields_of
+from ..carried_input import posted_fields
 from ..change_preview import WORDING, missing_driver
-from ..changes import coming_step, named, scheduled_rows, stored_values
+from ..changes import coming_step, scheduled_rows, short_labels, stored_values
 from ..csrf import accepts_continuation
 from ..forms.shown import load_shown
 from ..plan_review import PlanReview
 from ..problems import PageError, PageProblem, bad_request, message_of, not_found
 from ..saving import SavingView
-from ..settings.plan_editor import PlanEditor
+from ..settings.plan_editor import ScheduledChangeEditor
 from ..times import with_zone
 
 PAGE_SIZE = 50
@@ -68,25 +68,25 @@ class ScheduledPages(PageAdmin):
     @accepts_continuation
     def edit(self, request: HttpRequest, schedule_id: int) -> HttpResponseBase:
         """The editor, filled in with the values and times of the scheduled change."""
-        return self._once(request, lambda: self._editor(request, schedule_id))
+        return self._respond_once(request, lambda: self._editor(request, schedule_id))
 
-    def _editor(self, request: HttpRequest, schedule_id: int) -> PlanEditor:
+    def _editor(self, request: HttpRequest, schedule_id: int) -> ScheduledChangeEditor:
         """Build the editor. It keeps the input even if the scheduled change no longer exists."""
         try:
-            row = _changeable(request, schedule_id)
+            row = _find_changeable(request, schedule_id)
         except PageError:
             shown = load_shown(request.POST.get("shown")) or {}
             names = shown.keys() & permissions.viewable(request.user).keys()
             if not names:
                 raise
         else:
-            return PlanEditor(self, request, schedule_id, row.values, row)
+            return ScheduledChangeEditor(self, request, schedule_id, row.values, row)
         successor = find_successor(schedule_id)
         if successor is not None and successor.values.keys() != names:
             successor = None  # it has different settings than the form
         if successor is not None:
-            _changeable(request, successor.schedule_id)
-        return PlanEditor(self, request, schedule_id, names, successor)
+            _find_changeable(request, successor.schedule_id)
+        return ScheduledChangeEditor(self, request, schedule_id, names, successor)
 
     @accepts_continuation
     def cancel(self, request: HttpRequest, schedule_id: int) -> HttpResponseBase:
@@ -96,17 +96,19 @@ class ScheduledPages(PageAdmin):
     @accepts_continuation
     def end(self, request: HttpRequest, schedule_id: int) -> HttpResponseBase:
         """End a temporary value now, after a confirmation."""
-        return self._once(request, lambda: self._review_of_end(request, schedule_id))
+        return self._respond_once(request, lambda: self._end_review(request, schedule_id))
 
-    def _review_of_end(self, request: HttpRequest, schedule_id: int) -> PlanReview:
-        title = _("End now: %s") % named(_changeable(request, schedule_id).values)
+    def _end_review(self, request: HttpRequest, schedule_id: int) -> PlanReview:
+        title = _("End now: %s") % short_labels(_find_changeable(request, schedule_id).values)
         try:
             plan = plan_end(schedule_id)
         except (InvalidCommandError, NotPendingError) as error:
             raise PageError(bad_request(message_of(error))) from error
         return PlanReview(self, request, title, _("End now"), "", lambda: plan)
 
-    def _once(self, request: HttpRequest, build: Callable[[], SavingView]) -> HttpResponseBase:
+    def _respond_once(
+        self, request: HttpRequest, build: Callable[[], SavingView]
+    ) -> HttpResponseBase:
         """Respond with the view from `build`, unless this exact form was already saved.
 
         Retries are detected first, because a successful save removes the scheduled change.
@@ -115,10 +117,10 @@ class ScheduledPages(PageAdmin):
         request_id = ""
         if view.is_confirmed and view.form.is_valid():
             typed = sorted(
-                (name, value) for name, value in fields_of(request.POST) if name != "comment"
+                (name, value) for name, value in posted_fields(request.POST) if name != "comment"
             )
             request_id = view.form.request_id(request.path, typed)
-        if response := view.repeated(request_id):
+        if response := view.respond_to_retry(request_id):
             return response
         page = build()
         page.fixed_request_id = request_id
@@ -134,7 +136,7 @@ class CancelPage(SavingView):
 
     @cached_property
     def row(self) -> Scheduled:
-        return _changeable(self.request, self.schedule_id)
+        return _find_changeable(self.request, self.schedule_id)
 
     @property
     def plan(self) -> Cancellation:
@@ -142,14 +144,14 @@ class CancelPage(SavingView):
 
     def submit(self) -> HttpResponseBase:
         request_id = self.form.request_id("cancel", self.schedule_id)
-        if response := self.repeated(request_id):
+        if response := self.respond_to_retry(request_id):
             return response
         return self.save(lambda: self.plan, self.plan.names, request_id)
 
-    def refused(self, error: RaftConfigError | ValidationError) -> HttpResponseBase:
+    def handle_error(self, error: RaftConfigError | ValidationError) -> HttpResponseBase:
         if isinstance(error, NotPendingError):
             raise _not_pending() from error
-        return super().refused(error)
+        return super().handle_error(error)
 
     def next_url(self, names: Sequence[str]) -> str:
         is_from_list = "list" in self.request.GET
@@ -165,7 +167,7 @@ class CancelPage(SavingView):
         kinds_in_template = ConsequenceKind.CANCELS, ConsequenceKind.END_DROPPED
         consequences = [effect for effect in consequences if effect.kind not in kinds_in_template]
         if is_end(self.row):
-            title = _("Keep for good: %s") % named(self.plan.names)
+            title = _("Keep for good: %s") % short_labels(self.plan.names)
         else:
             title = _("Cancel a scheduled change")
         return self.render(
@@ -176,11 +178,11 @@ class CancelPage(SavingView):
             due_at=with_zone(self.row.apply_at),
             steps=[coming_step(*difference) for difference in differences],
             consequences=consequences,
-            review=self.review_of(self.plan.names),
+            review=self.review_requirements(self.plan.names),
         )
 
 
-def _changeable(request: HttpRequest, schedule_id: int) -> Scheduled:
+def _find_changeable(request: HttpRequest, schedule_id: int) -> Scheduled:
     """Return the scheduled change, if the user may modify it.
 
     Raises PageError if it does not exist or the user may see none of its settings, and

@@ -168,7 +168,7 @@ def named_setting(request: HttpRequest, *, for_visitors: bool = False) -> tuple[
     return name, setting
 
 
-def details_of(
+def load_details(
     settings: Mapping[str, Setting[Any]], stored: Mapping[str, Value], user: Any
 ) -> dict[str, SettingDetails]:
     """The details of each setting, in order, with a constant number of queries."""

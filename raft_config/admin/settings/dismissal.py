@@ -14,13 +14,13 @@ from ...schema import label_of
 from ..base import PageAdmin
 from ..changes import stored_values
 from ..csrf import is_confirmation
-from .details import details_of, named_setting
+from .details import load_details, named_setting
 
 
 def dismiss_take_back(page: PageAdmin, request: HttpRequest) -> HttpResponseBase:
     """Dismiss the take-back of `?name=...` at `&index=...`, and return to the list."""
     name, setting = named_setting(request)
-    details = details_of({name: setting}, stored_values(), request.user)[name]
+    details = load_details({name: setting}, stored_values(), request.user)[name]
     if not details.can_edit:
         raise PermissionDenied
     last = details.last if details.taken_back else None

@@ -36,7 +36,7 @@ from ...writing.overlaps import nested
 from ...writing.plan import ChangePlan
 from ...writing.trial import Present
 from ..base import PageAdmin
-from ..carried_input import SEALED, fields_of, fits, sealed
+from ..carried_input import SEALED, fits, posted_fields, seal_fields
 from ..change_preview import (
     ASKS_FOR_EFFECT,
     ChangePreview,
@@ -45,21 +45,21 @@ from ..change_preview import (
     quoted,
     without_replaced,
 )
-from ..changes import Step, coming_step, named, stored_values
+from ..changes import Step, coming_step, short_labels, stored_values
 from ..forms.settings import CHOICE, VALUE, SettingsForm
 from ..forms.why_and_when import Period
-from ..offers import Offer, chosen_key, offers_for, readings_of
+from ..offers import Offer, chosen_key, interpretation_offers, offers_for
 from ..problems import (
     INVALID,
     OUTDATED,
     PageProblem,
-    lost_files,
     not_stored,
     problem_of,
     visible_errors,
+    with_lost_files_advice,
 )
-from ..saving import Review, SavingView
-from .details import SettingDetails, details_of
+from ..saving import ReviewRequirements, SavingView
+from .details import SettingDetails, load_details
 from .row import Row
 
 
@@ -126,7 +126,7 @@ class Editor(SavingView):
         if not self.form.is_outdated:
             self.form = self.form.only_touched()
         names = self.form.seen
-        title = _("Change %s") % named(names) if names else _("Settings")
+        title = _("Change %s") % short_labels(names) if names else _("Settings")
         touched = {name: self.target.settings[name] for name in names}
         self.target = replace(self.target, title=title, settings=touched)
 
@@ -136,7 +136,7 @@ class Editor(SavingView):
         No setting refers to these files yet. If nothing is saved, they are deleted after a day.
         """
         form = self.form
-        if fits(fields_of(form.posted)):
+        if fits(posted_fields(form.posted)):
             return None
         files = {
             key: upload for key, upload in form.cleaned_data.items() if type(upload) is StoredFile
@@ -149,7 +149,7 @@ class Editor(SavingView):
             store_contents(texts, delivery.submit)
         except RaftConfigError as error:
             files = {key: form[key].initial for key in files}
-            problem = lost_files(problem_of(error))
+            problem = with_lost_files_advice(problem_of(error))
         data = form.posted.copy()
         for key, file in files.items():
             data[key] = form.fields[key].widget.format_value(file) or ""
@@ -165,12 +165,12 @@ class Editor(SavingView):
             return self._conflict() if form.is_undecided else self.show()
         chosen = chosen_key(self.request.POST)
         request_id = form.request_id(form.plan_id(), chosen) if chosen else form.plan_id()
-        if response := self.repeated(request_id):
+        if response := self.respond_to_retry(request_id):
             return response
         try:
             preview = self._build_preview(*self._plan())
         except (ValidationError, CommandError, NotPendingError) as error:
-            return self.refused(error)
+            return self.handle_error(error)
         if preview.plan.is_empty:
             return self._nothing_to_save()
         return self._save_or_ask(preview, request_id)
@@ -178,26 +178,28 @@ class Editor(SavingView):
     def _save_or_ask(self, preview: ChangePreview, request_id: str) -> HttpResponseBase:
         if preview.is_scheduled_already:
             return self._scheduled_already(preview)
-        readings = readings_of(preview, self.stored, self.request.user)
-        offers = readings or offers_for(preview)
+        interpretations = interpretation_offers(preview, self.stored, self.request.user)
+        offers = interpretations or offers_for(preview)
         chosen = chosen_key(self.request.POST)
         is_reviewed = self._is_reviewed(preview, has_question=bool(offers or preview.clashes))
-        if is_reviewed and not chosen and not readings:
+        if is_reviewed and not chosen and not interpretations:
             return self.save(lambda: preview.plan, preview.plan.names, request_id)
         offer = next((offer for offer in offers if offer.key == chosen), None)
         if is_reviewed and offer:
             return self.save(lambda: offer.plan, preview.plan.names, request_id)
-        overtaken = self.form.overtaken(preview.plan.names)
+        overtaken = self.form.changed_since_shown(preview.plan.names)
         if overtaken:
             return self._conflict(overtaken)
-        return self._preview(preview, offers=[] if readings else offers, readings=readings)
+        return self._preview(
+            preview, offers=[] if interpretations else offers, interpretations=interpretations
+        )
 
     def _scheduled_already(self, preview: ChangePreview) -> HttpResponseBase:
         """Respond to a duplicate of a scheduled change, such as after the Back button."""
         try:
             delivery.catch_up_to_plan()
         except RaftConfigError as error:
-            return self.refused(error)
+            return self.handle_error(error)
         self.stored = stored_values()
         current = ChangePreview(preview.plan, preview.period, self.stored, self.request.user)
         if not current.is_scheduled_already:  # it was cancelled on another node
@@ -211,8 +213,8 @@ class Editor(SavingView):
         posted = self.request.POST
         names = preview.plan.names
         if "_reviewed" in posted:
-            return self.has_reason(names)
-        return not ("_preview" in posted or has_question or self.review_of(names))
+            return self.validate_reason(names)
+        return not ("_preview" in posted or has_question or self.review_requirements(names))
 
     def _nothing_to_save(self) -> HttpResponseBase:
         form = self.form
@@ -229,13 +231,13 @@ class Editor(SavingView):
         headline = _("Nothing was saved, because no setting was changed.")
         return self.show(PageProblem(headline, "", advice, HTTPStatus.OK))
 
-    def refused(self, error: RaftConfigError | ValidationError) -> HttpResponseBase:
+    def handle_error(self, error: RaftConfigError | ValidationError) -> HttpResponseBase:
         """Ask for a choice in a conflict; put each other error at its field, or at the top."""
         if isinstance(error, ConflictError):
             self.form.stored = self.stored = stored_values()
             return self._conflict(error.names)
         if not isinstance(error, ValidationError):
-            return super().refused(error)
+            return super().handle_error(error)
         for name, text in visible_errors(error, self.request.user):
             if field := self.form.field_for_errors(name):
                 self.form.add_error(field, text)
@@ -324,7 +326,7 @@ class Editor(SavingView):
 
     def _remarks(self, preview: ChangePreview) -> list[str]:
         """The lines that follow the changes in the live text."""
-        if readings_of(preview, self.stored, self.request.user):
+        if interpretation_offers(preview, self.stored, self.request.user):
             return [_("Saving asks whether this corrects the present value or interrupts it.")]
         return [self.effect(preview), *preview.warnings]
 
@@ -350,25 +352,25 @@ class Editor(SavingView):
         return rows
 
     def _preview(
-        self, preview: ChangePreview, offers: Sequence[Offer], readings: Sequence[Offer] = ()
+        self, preview: ChangePreview, offers: Sequence[Offer], interpretations: Sequence[Offer] = ()
     ) -> HttpResponseBase:
-        review = self.review_of(preview.plan.names)
+        review = self.review_requirements(preview.plan.names)
         return self.render(
             "preview",
-            _("Review: %s") % named(preview.plan.names),
+            _("Review: %s") % short_labels(preview.plan.names),
             None,
             steps=preview.steps(),
             effect=self._when_in_force(preview, review),
             consequences=without_replaced(preview.consequences),
             offers=offers,
-            readings=readings,
+            interpretations=interpretations,
             lacks_upgrade=preview.clashes and not get_node().all_speak(NEST_VERSION),
             typed=self._carried(but=["comment"] if review else []),
             review=review,
             comment=self.form.cleaned_data.get("comment"),
         )
 
-    def _when_in_force(self, preview: ChangePreview, review: Review | None) -> str:
+    def _when_in_force(self, preview: ChangePreview, review: ReviewRequirements | None) -> str:
         if sentence := self._present_value_ends(preview):
             return sentence
         if any(preview.period):
@@ -415,13 +417,13 @@ class Editor(SavingView):
         return _("Somebody else has changed %s in the meantime.") % labels_of(names)
 
     def _details(self, settings: Mapping[str, Setting[Any]]) -> Iterable[SettingDetails]:
-        return details_of(settings, self.stored, self.request.user).values()
+        return load_details(settings, self.stored, self.request.user).values()
 
     def _carried(self, but: Collection[str]) -> list[tuple[str, str]]:
         """The user's input, as hidden fields for the next page, except those in `but`."""
         left_out = {*self.form.carries(), *but}
-        fields = fields_of(self.form.posted)
-        return list(sealed((name, value) for name, value in fields if name not in left_out))
+        fields = posted_fields(self.form.posted)
+        return list(seal_fields((name, value) for name, value in fields if name not in left_out))
 
     def render(
         self, template: str, title: str, problem: PageProblem | None, **context: Any

@@ -21,7 +21,7 @@ from ...exchange.file_formats import settings_in_text
 from ...schema import label_of
 from ...state_machine import Origin
 from ..base import PageAdmin
-from ..carried_input import IMPORTED, fits, sealed
+from ..carried_input import IMPORTED, fits, seal_fields
 from ..plan_review import PlanReview
 from ..problems import PageProblem, not_stored
 
@@ -88,7 +88,7 @@ def import_file(page: PageAdmin, request: HttpRequest) -> HttpResponseBase:
     carries = {IMPORTED: text, "name": name}
     if prune:
         carries["prune"] = "on"
-    if not fits(sealed(carries.items())):
+    if not fits(seal_fields(carries.items())):
         return upload_page(_too_large(_("The file is too large for this page.")))
     review = PlanReview(
         page,

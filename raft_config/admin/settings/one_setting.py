@@ -25,7 +25,7 @@ from ...writing.command_builder import with_conditions
 from ...writing.rule_warnings import redundancy_warnings
 from ..base import PageAdmin
 from ..change_preview import WORDING
-from ..changes import made_rows
+from ..changes import applied_rows
 from ..forms.conditions import ConditionsForm
 from ..forms.vocabulary import vocabulary
 from ..forms.why_and_when import Period
@@ -104,7 +104,7 @@ class SettingPage(Editor):
         if not request.POST:
             conditional = row.details.conditional
         elif isinstance(self.form, ConditionsForm):
-            conditional = self.form.whole
+            conditional = self.form.conditional
         context: dict[str, Any] = {"details": row.details, "summary": row.summary}
         if not self.setting.is_secret:
             context |= rollout_section(row.details)
@@ -122,7 +122,7 @@ class SettingPage(Editor):
             row.details.label,
             problem,
             row=row,
-            changes=list(made_rows(recent_changes, request.user, plans)),
+            changes=list(applied_rows(recent_changes, request.user, plans)),
             **context,
         )
 

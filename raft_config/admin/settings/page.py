@@ -20,7 +20,7 @@ from ..changes import stored_values
 from ..csrf import accepts_continuation
 from ..forms.settings import SettingsForm
 from ..problems import bad_request, not_found
-from .details import MAX_CHARACTERS, details_of
+from .details import MAX_CHARACTERS, load_details
 from .dismissal import dismiss_take_back
 from .editor import Editor, Target
 from .import_export import export, import_file
@@ -48,10 +48,10 @@ class SettingsPages(PageAdmin):
         if request.POST:
             return Editor(self, request, Target(_("Settings"), settings, is_list=True)).respond()
         stored = stored_values()
-        in_group_order = {}
+        in_group_order: dict[str, Setting[Any]] = {}
         for names in groups().values():
             in_group_order |= {name: settings[name] for name in names if name in settings}
-        details = details_of(in_group_order, stored, request.user)
+        details = load_details(in_group_order, stored, request.user)
         to_approve = {filed.number for row in details.values() for filed in row.to_answer}
         filters = ListForm(details, request.GET)
         problem = None
@@ -60,7 +60,7 @@ class SettingsPages(PageAdmin):
             summaries = [Summary(match) for match in filters.find()]
         else:
             problem = bad_request(_("Please correct the filter."))
-        summaries.sort(key=lambda summary: not summary.needs_person)
+        summaries.sort(key=lambda summary: not summary.needs_attention)
         pages = _paged(request, summaries)
         form = SettingsForm(_editable_in_list(pages), stored)
         sections = _sections(pages, form, has_groups=filters.has_groups)
@@ -174,7 +174,7 @@ def _sections(
     """Each heading of the list, with the rows below it."""
     if has_groups:
         fallback = _("Settings without a group")
-    elif any(summary.needs_person for summary in summaries):
+    elif any(summary.needs_attention for summary in summaries):
         fallback = _("Other settings")
     else:
         fallback = ""
@@ -186,7 +186,7 @@ def _sections(
 
 
 def _heading(summary: Summary, fallback: str) -> str:
-    if summary.needs_person:
+    if summary.needs_attention:
         return _("Needs attention")
     return summary.details.setting.group or fallback
 

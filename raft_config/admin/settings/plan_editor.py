@@ -20,7 +20,7 @@ from ...writing.plan import ChangePlan
 from ...writing.schedule_changes import plan_edit, planned_states, planned_times, reason_of
 from ..base import PageAdmin
 from ..change_preview import WORDING
-from ..changes import MAX_NAMED, named
+from ..changes import MAX_NAMED, short_labels
 from ..forms.condition_field import IF, row_numbers
 from ..forms.conditions import ConditionsForm
 from ..forms.settings import SettingsForm
@@ -28,10 +28,10 @@ from ..forms.shown import Shown, dump_shown
 from ..forms.vocabulary import vocabulary
 from ..forms.why_and_when import Period
 from ..problems import PageProblem, not_stored
-from .details import SettingDetails, details_of
+from .details import SettingDetails, load_details
 from .editor import Editor, Target
 
-SEEN_PLAN: Final = "plan"
+SEEN_SCHEDULE_ID: Final = "plan"
 """The hidden field with the id of the scheduled change that the user saw; 0 if it is gone."""
 
 
@@ -41,7 +41,7 @@ class ValuesForm(SettingsForm):
     has_editors = True
 
 
-class PlanEditor(Editor):
+class ScheduledChangeEditor(Editor):
     """The form of a setting's page, with a scheduled change's values, rules, times and reason."""
 
     def __init__(
@@ -57,18 +57,18 @@ class PlanEditor(Editor):
         If `row` is None, the form creates a new change.
         """
         settings = {name: setting for name, setting in declared().items() if name in names}
-        title = _("Edit the plan: %s") % named(settings)
+        title = _("Edit the plan: %s") % short_labels(settings)
         super().__init__(page, request, Target(title, settings))
         self.row = row
         self.current_id = str(row.schedule_id if row else 0)
-        self.seen_id = request.POST.get(SEEN_PLAN, str(opened_id))
+        self.seen_id = request.POST.get(SEEN_SCHEDULE_ID, str(opened_id))
         self.has_started = row is not None and is_end(row)
         self.reason = reason_of(row.note) if row else ""
-        self.planned = _planned_values(row) if row else self.stored
+        self.scheduled_values = _scheduled_values(row) if row else self.stored
         has_secret = any(setting.is_secret for setting in settings.values())
         has_rules = len(settings) == 1 and not has_secret
         form_class = ConditionsForm if has_rules else ValuesForm
-        self.form = form_class(self.editable, self.planned, request.POST or None)
+        self.form = form_class(self.editable, self.scheduled_values, request.POST or None)
         if row is not None:
             self.form.preset(Period(*planned_times(row)))
             self.form.initial["comment"] = self.reason
@@ -92,14 +92,14 @@ class PlanEditor(Editor):
             return self._conflict(touched)
         self.form.ask_for_choices()
         if not touched and not form.typed_names:
-            self._show_planned_values(period)
+            self._show_scheduled_values(period)
         advice = _("What you typed is still below. Check it, and save again.")
-        return self.show(not_stored(self._describe_plan(), advice, HTTPStatus.CONFLICT))
+        return self.show(not_stored(self._describe_scheduled_change(), advice, HTTPStatus.CONFLICT))
 
-    def _show_planned_values(self, period: Period) -> None:
+    def _show_scheduled_values(self, period: Period) -> None:
         """Reload the currently scheduled values, but keep the typed times and comment."""
         sent = self.form.posted
-        self.form = type(self.form)(self.editable, self.planned)
+        self.form = type(self.form)(self.editable, self.scheduled_values)
         self.form.preset(period)
         for name in ("comment", "when", *Period._fields):
             self.form.initial[name] = sent.get(name, "")
@@ -128,10 +128,10 @@ class PlanEditor(Editor):
         for key, text in self.form.fields_for(period, has_started=self.has_started).items():
             data[key] = text
         data["shown"] = dump_shown(shown)
-        data[SEEN_PLAN] = self.current_id
+        data[SEEN_SCHEDULE_ID] = self.current_id
         return data
 
-    def _describe_plan(self) -> str:
+    def _describe_scheduled_change(self) -> str:
         """Describe what happened to the scheduled change, and what visitors will get now."""
         if self.has_started:
             sentences = [_("This change has started or was edited since you opened it.")]
@@ -144,7 +144,7 @@ class PlanEditor(Editor):
         return " ".join(sentences)
 
     def _describe_conflict(self, names: Collection[str]) -> str:
-        return self._describe_plan() if self.row else super()._describe_conflict(names)
+        return self._describe_scheduled_change() if self.row else super()._describe_conflict(names)
 
     def _plan(self) -> tuple[ChangePlan, Period]:
         if self.row is None:
@@ -164,7 +164,7 @@ class PlanEditor(Editor):
         return HttpResponseRedirect(self.next_url([]))
 
     def _details(self, settings: Mapping[str, Setting[Any]]) -> Iterable[SettingDetails]:
-        all_details = details_of(settings, self.planned, self.request.user).values()
+        all_details = load_details(settings, self.scheduled_values, self.request.user).values()
         if self.row is None:
             return all_details
         # The author of the current value is not the author of the scheduled change.
@@ -180,12 +180,12 @@ class PlanEditor(Editor):
             problem,
             rows=self.rows(),
             has_started=self.has_started,
-            typed=[(SEEN_PLAN, self.form.posted.get(SEEN_PLAN, self.seen_id))],
+            typed=[(SEEN_SCHEDULE_ID, self.form.posted.get(SEEN_SCHEDULE_ID, self.seen_id))],
             **builder,
         )
 
 
-def _planned_values(row: Scheduled) -> dict[str, Value]:
+def _scheduled_values(row: Scheduled) -> dict[str, Value]:
     return {
         name: Value(state.value_text, row.schedule_id)
         for name, state in planned_states(row).items()

@@ -60,9 +60,9 @@ class RequestPage(SavingView):
     def __init__(self, page: PageAdmin, request: HttpRequest, number: int) -> None:
         super().__init__(page, request)
         self.number = number
-        self.names = requests.visible_names(request.user, self._found())
+        self.names = requests.visible_names(request.user, self._find_request())
 
-    def _found(self) -> ChangeRequest:
+    def _find_request(self) -> ChangeRequest:
         change_request = requests.find_request(self.number)
         if change_request is None or not requests.visible_names(self.request.user, change_request):
             raise not_found(_("There is no such request, or you may not see it."))
@@ -77,14 +77,14 @@ class RequestPage(SavingView):
         )
         return self.save(make_plan, self.names, self.form.request_id(status, self.number))
 
-    def say_saved(self, _outcome: Outcome) -> None:
-        messages.success(self.request, requests.status_in_words(self._found()))
+    def report_saved(self, _outcome: Outcome) -> None:
+        messages.success(self.request, requests.status_in_words(self._find_request()))
 
     def next_url(self, _names: Sequence[str]) -> str:
         return self.page.url("requests")
 
     def show(self, problem: PageProblem | None = None) -> HttpResponseBase:
-        change_request = self._found()
+        change_request = self._find_request()
         user = self.request.user
         is_open = change_request.status == RequestStatus.OPEN
         (row,) = request_rows([(change_request.number, change_request)], user)

@@ -20,7 +20,7 @@ from ...writing.delivery import catch_up
 from ...writing.outcomes import Outcome
 from ...writing.plan import ChangePlan
 from ..base import PageAdmin
-from ..carried_input import fields_of
+from ..carried_input import posted_fields
 from ..change_preview import ChangePreview
 from ..changes import stored_values
 from ..forms.rollouts import ActionForm, StartForm
@@ -28,13 +28,13 @@ from ..forms.vocabulary import vocabulary
 from ..forms.why_and_when import Period
 from ..problems import INVALID, NOT_SAVED_YET, PageProblem, visible_errors
 from ..saving import SavingView
-from .details import SettingDetails, details_of, named_setting
-from .timeline import planned_stops, rollout_section
+from .details import SettingDetails, load_details, named_setting
+from .timeline import rollout_section, timeline_steps
 
 
 def _details(request: HttpRequest) -> SettingDetails:
     name, setting = named_setting(request, for_visitors=True)
-    return details_of({name: setting}, stored_values(), request.user)[name]
+    return load_details({name: setting}, stored_values(), request.user)[name]
 
 
 def progress(page: PageAdmin, request: HttpRequest) -> HttpResponseBase:
@@ -77,11 +77,11 @@ class RolloutPage(SavingView):
         if self.action is None:  # a start is reviewed first
             if "reviewed" not in self.request.POST:
                 return self._review()
-            if not self.has_reason([self.name]):
+            if not self.validate_reason([self.name]):
                 return self._review()
         return self.save(self._latest_plan, [self.name], form.request_id(sent))
 
-    def say_saved(self, outcome: Outcome) -> None:
+    def report_saved(self, outcome: Outcome) -> None:
         if self.action:
             messages.success(self.request, f"{label_of(self.name)}: {status(self.name)}")
         else:
@@ -112,25 +112,27 @@ class RolloutPage(SavingView):
         try:
             preview = ChangePreview(self._plan(), Period(), stored_values(), self.request.user)
         except (ValidationError, CommandError) as error:
-            return self.refused(error)
+            return self.handle_error(error)
         left_out = {*self.form.carries(), "comment", "reviewed"}
         typed = [
-            (name, value) for name, value in fields_of(self.request.POST) if name not in left_out
+            (name, value)
+            for name, value in posted_fields(self.request.POST)
+            if name not in left_out
         ]
         return self.render(
             "rollout_review",
             _("Review: roll-out of %s") % label_of(self.name),
             INVALID if self.form.errors else None,
             value=display(self.details.setting, self.form.cleaned_data["value"]),
-            stops=planned_stops(preview.plan.rollouts[self.name].steps, time.time()),
+            timeline=timeline_steps(preview.plan.rollouts[self.name].steps, time.time()),
             consequences=preview.consequences,
-            review=self.review_of([self.name]),
+            review=self.review_requirements([self.name]),
             typed=[*typed, ("reviewed", "1")],
         )
 
-    def refused(self, error: RaftConfigError | ValidationError) -> HttpResponseBase:
+    def handle_error(self, error: RaftConfigError | ValidationError) -> HttpResponseBase:
         if not isinstance(error, ValidationError):
-            return super().refused(error)
+            return super().handle_error(error)
         for _name, text in visible_errors(error, self.request.user):
             self.form.add_error(None, text)
         return self.show(INVALID)

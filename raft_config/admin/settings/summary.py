@@ -41,7 +41,7 @@ class RowButton(NamedTuple):
     number: int = 0
 
 
-class Verb(NamedTuple):
+class ScheduleButton(NamedTuple):
     """A button that acts on a scheduled change."""
 
     route: Literal["edit", "cancel", "end"]
@@ -57,7 +57,7 @@ class Fact(NamedTuple):
     user: str = ""
     schedule_id: int = 0
     """The number of the scheduled change, which `buttons` act on."""
-    buttons: tuple[Verb, ...] = ()
+    buttons: tuple[ScheduleButton, ...] = ()
     warning: str = ""
 
 
@@ -76,7 +76,7 @@ class Summary:
         return details.is_fixed or not (is_busy or state.is_off or state.conditional)
 
     @property
-    def needs_person(self) -> bool:
+    def needs_attention(self) -> bool:
         details = self.details
         is_stuck = details.rollout and details.rollout.waiting_for
         has_problem = details.problem or details.missing
@@ -208,13 +208,17 @@ class Summary:
 
     def _schedule_fact(self, span: Span) -> Fact:
         params = {"value": BRIEF.quoted(span.state), **BRIEF.period(span.start, span.until)}
-        buttons = [Verb("edit", _("Edit")), Verb("cancel", _("Cancel"))]
+        buttons = [ScheduleButton("edit", _("Edit")), ScheduleButton("cancel", _("Cancel"))]
         if span.start is None:
             text = _("%(value)s until %(end)s")
             if span.schedule_id != self.details.state.index:
                 text = _("%(value)s, interrupted now, goes on until %(end)s")
             keep_label = _("Keep %s for good") % params["value"]
-            buttons = [buttons[0], Verb("end", _("End now")), Verb("cancel", keep_label)]
+            buttons = [
+                buttons[0],
+                ScheduleButton("end", _("End now")),
+                ScheduleButton("cancel", keep_label),
+            ]
         elif span.until:
             text = _("%(value)s from %(start)s until %(end)s")
         else:
@@ -243,7 +247,7 @@ class Summary:
             return None
         if details.setting.is_flag:
             return RowButton("switch-off", _("Switch off"))
-        return RowButton("give", give_label(details.setting, details.state))
+        return RowButton("give", switch_off_label(details.setting, details.state))
 
     @property
     def action(self) -> RowButton | None:
@@ -262,7 +266,7 @@ class Summary:
         return RowButton("page", _("Change")) if details.can_edit else None
 
 
-def give_label(setting: Setting[Any], state: SettingState) -> str:
+def switch_off_label(setting: Setting[Any], state: SettingState) -> str:
     """The label of the switch-off button for a setting that is not a flag."""
     if state.value in ("", None) or len(display(setting, state.value)) > MAX_ON_BUTTON:
         return _("Give everybody the same")

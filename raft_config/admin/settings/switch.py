@@ -18,7 +18,7 @@ from ..base import PageAdmin
 from ..plan_review import PlanReview
 from ..problems import PageError, PageProblem, bad_request, message_of
 from .details import named_setting
-from .summary import give_label
+from .summary import switch_off_label
 
 
 class SwitchPage(PlanReview):
@@ -34,7 +34,7 @@ class SwitchPage(PlanReview):
         self.lead = ""
         if off and not setting.is_flag:
             state = current_state(self.name)
-            button = give_label(setting, state)
+            button = switch_off_label(setting, state)
             text = _("Every visitor then gets %s. The conditions are kept until you resume them.")
             self.lead = text % brief(setting, state.value)
         title = f"{button}: {label_of(self.name)}"

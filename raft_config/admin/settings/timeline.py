@@ -30,7 +30,7 @@ from .summary import Summary, Tone
 WIDTH, HEIGHT = 600, 160
 
 
-class Stop(NamedTuple):
+class TimelineStep(NamedTuple):
     """A step on the timeline."""
 
     who: str
@@ -40,7 +40,7 @@ class Stop(NamedTuple):
     is_deferred: bool = False
 
 
-class Note(NamedTuple):
+class VerdictNote(NamedTuple):
     """The verdict above the chart."""
 
     tone: Tone
@@ -66,7 +66,7 @@ def rollout_section(details: SettingDetails) -> dict[str, Any]:
     if rollout_status is None:
         return context
     return context | {
-        "stops": _stops(rollout_status),
+        "timeline": _timeline(rollout_status),
         "note": _note(rollout_status),
         "state_in_words": STATES[rollout_status.state],
         "chart": Chart.of(rollout_status.progress.points),
@@ -76,58 +76,69 @@ def rollout_section(details: SettingDetails) -> dict[str, Any]:
     }
 
 
-def planned_stops(steps: Sequence[Step], start: float | None) -> list[Stop]:
+def timeline_steps(steps: Sequence[Step], start: float | None) -> list[TimelineStep]:
     """The steps and a final "Everybody", each with its earliest start if `start` is known."""
-    stops = []
+    timeline = []
     for step in steps:
         who = phrase(parse_condition(step.condition))
         duration = duration_in_words(timedelta(seconds=step.seconds))
-        stops.append(Stop(who, duration, in_words(moment(start))))
+        timeline.append(TimelineStep(who, duration, in_words(moment(start))))
         if start:
             start += step.seconds
-    return [*stops, Stop(_("Everybody"), "", in_words(moment(start)))]
+    return [*timeline, TimelineStep(_("Everybody"), "", in_words(moment(start)))]
 
 
-def _stops(rollout_status: RolloutStatus) -> list[Stop]:
+def _timeline(rollout_status: RolloutStatus) -> list[TimelineStep]:
     steps = rollout_status.rollout.steps
     number = rollout_status.rollout.step
-    *done, current, _everybody = planned_stops(steps[: number + 1], None)
+    *done, current, _everybody = timeline_steps(steps[: number + 1], None)
     for step in rollout_status.rollout.deferred_steps:
         done[step] = done[step]._replace(is_deferred=True)
     next_start = None if rollout_status.waiting_for else rollout_status.due_at
-    coming = planned_stops(steps[number + 1 :], next_start)
+    coming = timeline_steps(steps[number + 1 :], next_start)
     if rollout_status.state == FINISHED:
         return [row._replace(stage="done") for row in (*done, current, *coming)]
     done = [row._replace(stage="done") for row in done]
     return [*done, current._replace(stage="current"), *coming]
 
 
-def _note(rollout_status: RolloutStatus) -> Note:
+def _note(rollout_status: RolloutStatus) -> VerdictNote:
     verdict = rollout_status.verdict
     if rollout_status.is_over:
         text = translate_generated(rollout_status.progress.verdict) or str(rollout_status)
-        return Note("stopped" if rollout_status.state == TAKEN_BACK else "plain", text)
+        return VerdictNote("stopped" if rollout_status.state == TAKEN_BACK else "plain", text)
     if rollout_status.state == INTERRUPTED:
         text = _("The temporary value has kept this step's rule, so a take-back ends that too.")
         headline = _("It goes on when the temporary value has ended.")
-        return Note("waiting", headline, text if rollout_status.is_within_temporary_value else "")
+        return VerdictNote(
+            "waiting", headline, text if rollout_status.is_within_temporary_value else ""
+        )
     if verdict.outcome is GuardOutcome.FAILS:
         headline = _("The guard cannot take it back:") if rollout_status.waiting_for else ""
-        return Note("stopped", verdict.reason, f"{headline} {rollout_status.waiting_for}".strip())
+        return VerdictNote(
+            "stopped", verdict.reason, f"{headline} {rollout_status.waiting_for}".strip()
+        )
     if rollout_status.waiting_for:
-        return Note(
+        return VerdictNote(
             "waiting",
             _("The step waits."),
             f"{rollout_status.waiting_for} {rollout_status.advice}".strip(),
         )
     if not rollout_status.rollout.has_guard:
-        return Note("plain", _("It has no guard."))
-    unwatched = _("It compares only while some visitors have the new value by chance.")
-    return {
-        GuardOutcome.UNWATCHED: Note("plain", _("The guard does not watch this step."), unwatched),
-        GuardOutcome.PASSES: Note("some", _("The guard sees no harm."), rollout_status.counts),
-        GuardOutcome.DOUBTS: Note("waiting", _("The guard has doubts."), verdict.reason),
-    }.get(verdict.outcome, Note("plain", _("The guard cannot tell yet."), verdict.reason))
+        return VerdictNote("plain", _("It has no guard."))
+    return _guard_note(rollout_status)
+
+
+def _guard_note(rollout_status: RolloutStatus) -> VerdictNote:
+    verdict = rollout_status.verdict
+    if verdict.outcome is GuardOutcome.UNWATCHED:
+        text = _("It compares only while some visitors have the new value by chance.")
+        return VerdictNote("plain", _("The guard does not watch this step."), text)
+    if verdict.outcome is GuardOutcome.PASSES:
+        return VerdictNote("some", _("The guard sees no harm."), rollout_status.counts)
+    if verdict.outcome is GuardOutcome.DOUBTS:
+        return VerdictNote("waiting", _("The guard has doubts."), verdict.reason)
+    return VerdictNote("plain", _("The guard cannot tell yet."), verdict.reason)
 
 
 def _event(change: Record) -> str:
