@@ -57,7 +57,7 @@ def test_the_check_looks_at_rules_and_scheduled_changes(retype):
     assert f"KEY in the scheduled change {planned.schedule_id} has" in " ".join(warnings())
 
 
-@pytest.mark.parametrize("url", [OWN_PAGE, LIST])
+@pytest.mark.parametrize("url", [pytest.param(OWN_PAGE, marks=pytest.mark.slow), LIST])
 @pytest.mark.parametrize(
     ("stored", "setting", "shown", "typed", "value"),
     [

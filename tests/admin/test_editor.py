@@ -155,7 +155,7 @@ LONG_TEXT = ["django.forms.CharField", {"widget": "django.forms.Textarea"}]
 
 
 @pytest.mark.parametrize("stored", ["one\ntwo", "one\r\ntwo", "  one\n\n", "\none"])
-@pytest.mark.parametrize("kind", ["text", "lines"])
+@pytest.mark.parametrize("kind", ["text", pytest.param("lines", marks=pytest.mark.slow)])
 def test_text_that_nobody_touched_is_not_saved(editor, settings, kind, stored):
     declared = {"LINES": Setting("", type=kind, group="Orders"), "LIMIT": SETTINGS["LIMIT"]}
     fields = {"lines": LONG_TEXT}

@@ -184,6 +184,7 @@ def test_error_of_a_setting_on_another_page_names_it(editor, failing):
     assert "SITE_NAME: Too long for that limit." in text_of(page)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "forged",
     [

@@ -18,8 +18,9 @@ SLOW = {
     *("flash_sale_within_a_sale", "interrupted_sale_is_ended", "sale_extended_in_vain"),
     *("scheduled_sale_is_edited", "undo_of_a_correction", "undo_of_end_now"),
     *("undo_of_keep_among_plans", "undo_of_keep_in_a_rollout"),
+    *("interrupted_sale_is_edited", "undo_of_keep", "undo_of_plan_changes", "undo_with_approval"),
 }
-"""The other cases catch the same planted bugs."""
+"""The longest cases. The others, and tests/writing/test_undo.py, take the same kinds of steps."""
 
 CASES = [
     pytest.param(path, id=path.stem, marks=pytest.mark.slow if path.stem in SLOW else ())

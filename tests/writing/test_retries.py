@@ -290,8 +290,15 @@ INTERFACES = {"python": by_python, "cli": by_cli, "api": by_api, "admin": by_adm
 def each_way(*verbs):
     ways = [(name, interface) for name in verbs for interface in INTERFACES]
     ways = [way for way in ways if getattr(VERBS[way[0]], way[1])]
-    slow = {way for way in ways if way[1] == "admin" and way[0] not in ("set", "revert", "edit")}
-    return [pytest.param(*way, marks=[pytest.mark.slow] * (way in slow)) for way in ways]
+    return [pytest.param(*way, marks=[pytest.mark.slow] * is_slow(*way)) for way in ways]
+
+
+def is_slow(name, interface):
+    if interface == "admin":
+        return name not in ("set", "revert", "edit")
+    # These differ from "set" only in what is stored, which is the same for each interface.
+    is_like_set = name in ("set during a sale", "set during a roll-out", "set with conditions")
+    return is_like_set and interface != "python"
 
 
 def attempts_at(name, interface, number, browser):
