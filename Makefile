@@ -19,6 +19,8 @@ PIP_INSTALL := $(PYTHON) -m pip install -qq --disable-pip-version-check
 COVERED_BY := tests/core tests/simulation tests/storage tests/cluster/test_consistency_check.py tests/writing/test_replicate.py
 # One order, so that a run can be repeated; pytest by itself draws a new one each time.
 REPEATABLE := --hypothesis-profile quick --randomly-seed=1
+# These folders have no quick test, and each worker would import them for nothing.
+LEFT_OUT := --ignore=tests/browser --ignore=tests/e2e --ignore=tests/installed --ignore=tests/remedies
 QUICK := -m "not long and not slow"
 
 .PHONY: demo test check fix messages bench docs pictures faults power clean
@@ -29,7 +31,7 @@ demo: $(RUNS)
 # Three workers on two cores, because tests spend half their time waiting. Keep this under three
 # minutes: .ci/run has the slower tests, and those that need a server or a browser.
 test: $(INSTALLED)
-	$(PYTHON) -m pytest -n 3 --dist worksteal $(QUICK) $(REPEATABLE)
+	$(PYTHON) -m pytest -n 3 --dist worksteal $(QUICK) $(LEFT_OUT) $(REPEATABLE)
 
 # pytest comes last: its closing line, after the coverage report, is the verdict.
 check: $(INSTALLED)

@@ -24,10 +24,16 @@ SERVERS = {
 """What these scripts export. No server has to run while tests are collected."""
 
 
+def make_variable(name):
+    makefile = (ROOT / "Makefile").read_text()
+    return shlex.split(re.search(f"^{name} := (.*)", makefile, re.MULTILINE)[1])
+
+
 def calls_of_pytest():
     """The arguments of each call, by its environment."""
-    quick = re.search("^QUICK := (.*)", (ROOT / "Makefile").read_text(), re.MULTILINE)[1]
-    calls = defaultdict(list, {(): [shlex.split(quick)]})
+    make_test = [*make_variable("QUICK"), *make_variable("LEFT_OUT")]
+    make_check = ["-m", "not long", *make_variable("COVERED_BY")]
+    calls = defaultdict(list, {(): [make_test, make_check]})
     scripts = "".join((ROOT / ".ci" / script).read_text() for script in ("run", "more"))
     for line in scripts.replace("\\\n", "").splitlines():
         before, found, arguments = line.partition(PYTEST)
@@ -63,6 +69,7 @@ def test_each_test_runs_somewhere():
     seen, run = (
         {test for selection in found for test in selection[key]} for key in ("seen", "run")
     )
+    seen |= set(collected((), [["tests"]])["seen"])  # also those of folders that no call names
     assert any(test.startswith("tests/remedies/") for test in seen)
     assert not seen - run, "Add these to .ci/more:\n" + "\n".join(sorted(seen - run))
 
