@@ -18,7 +18,7 @@ from ..state_machine import CancelSchedule, ChangeRequest
 from ..writing.command_builder import changeable_setting, encoded, period
 from ..writing.encryption_keys import require_known_keys
 from ..writing.plan import ChangePlan, Encoded
-from ..writing.schedule_changes import Cancellation, Replacement, datetime_of, plan_of_texts
+from ..writing.schedule_changes import Cancellation, Replacement, datetime_of, plan_from_texts
 from ..writing.trial import Present
 
 
@@ -37,10 +37,10 @@ class RequestedChange(Replacement):
         for name, text in self.texts.items():
             if rollout := state_in(name, text).rollout:
                 encoded({name: _requested_value(name, rollout.value)})
-        returning = (text for text, _id in self.returns.values() if text)
+        returning = (text for text, _end_id in self.returns.values() if text)
         require_known_keys(get_node(), [*self.texts.values(), *returning])
 
-    def _names_that_keep_conditions(self, _made: Encoded, present: Present) -> Collection[str]:
+    def _names_that_keep_conditions(self, _encoding: Encoded, present: Present) -> Collection[str]:
         # A request does not record whether its author typed the conditions or kept the existing
         # ones.
         return [name for name, text in self.texts.items() if present.has_conditions_of(name, text)]
@@ -54,7 +54,7 @@ def plan_request(request: ChangeRequest) -> ChangePlan | Cancellation:
     # A scheduled change that is approved after its start time takes effect at once.
     start = command.apply_at if (command.apply_at or 0) > time.time() else None
     plan = replace(
-        plan_of_texts(request.texts),
+        plan_from_texts(request.texts),
         switch=command.switch,
         nests=command.nests,
         encloses=command.encloses,

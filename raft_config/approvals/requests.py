@@ -39,7 +39,7 @@ from ..writing.authors import is_author
 from ..writing.command_builder import Author, expectations, move_needed, username_of
 from ..writing.consequences import Consequence, Effects, cancellation_in_words, if_muted
 from ..writing.from_python import AnswerOptions, answer_of
-from ..writing.gate import account_of, needing_approval
+from ..writing.gate import needing_approval, require_account
 from ..writing.outcomes import Writable
 from ..writing.stale_requests import outdated_among
 from ..writing.stored_change import StoredChange
@@ -85,11 +85,12 @@ def find_request(number: int) -> ChangeRequest | None:
 def events(limit: int = 1, **filters: Any) -> Iterator[tuple[int, ChangeRequest]]:
     """Yield (index, request) each time a request was filed or closed, newest first."""
     for index, request in records.request_events(limit, **filters):
-        yield index, _renamed(request)
+        yield index, _with_current_names(request)
 
 
-def _renamed(request: ChangeRequest) -> ChangeRequest:
-    return replace(request, texts=dict(sorted(records.under_present_names(request.texts).items())))
+def _with_current_names(request: ChangeRequest) -> ChangeRequest:
+    texts = records.under_present_names(request.texts)
+    return replace(request, texts=dict(sorted(texts.items())))
 
 
 def why_outdated(request: ChangeRequest, reader: Any = None) -> str:
@@ -103,7 +104,9 @@ def why_outdated(request: ChangeRequest, reader: Any = None) -> str:
 def outdated_reasons(among: Sequence[ChangeRequest], reader: Any = None) -> dict[int, str]:
     """Map each request's number to `why_outdated`, with a constant number of queries."""
     reasons = outdated_among(among)
-    for request in among if reader is not None else ():
+    if reader is None:
+        return reasons
+    for request in among:
         if reasons[request.number] and visible_names(reader, request) != request.names:
             reasons[request.number] = _("Something that it depends on was changed since.")
     return reasons
@@ -152,11 +155,13 @@ def effect_in_words(
     command = request.command
     if isinstance(command, CancelSchedule):
         return cancellation_in_words(keeps=command.keeps)
-    switches = {True: _("Switches %s off."), False: _("Resumes %s.")}
-    parts = [
-        switches[off] % label_of(name) for name, off in request.switch.items() if name in names
-    ]
-    parts += [_("Replaces an earlier plan.")] if command.replaces else []
+    parts = []
+    for name, off in request.switch.items():
+        if name in names:
+            text = _("Switches %s off.") if off else _("Resumes %s.")
+            parts.append(text % label_of(name))
+    if command.replaces:
+        parts.append(_("Replaces an earlier plan."))
     if command.makes_schedule:
         wording = Wording(time=write_time)
         parts.append(asked_period_in_words(command.apply_at, command.expires_at, wording))
@@ -181,18 +186,20 @@ def may_approve(user: Any, request: ChangeRequest) -> bool:
 def visible_names(user: Any, request: ChangeRequest) -> list[str]:
     """The settings of the request that this user may see; there may be none."""
     visible = permissions.visible_names(user)
-    return [name for name in request.names if visible is None or name in visible]
+    if visible is None:
+        return request.names
+    return [name for name in request.names if name in visible]
 
 
 def waiting_for(user: Any, among: Iterable[ChangeRequest]) -> list[ChangeRequest]:
     """The requests that this user could approve now."""
-    mine = [
+    approvable = [
         request
         for request in among
         if request.status == RequestStatus.OPEN and may_approve(user, request)
     ]
-    reasons = outdated_among(mine)
-    return [request for request in mine if not reasons[request.number]]
+    reasons = outdated_among(approvable)
+    return [request for request in approvable if not reasons[request.number]]
 
 
 # -- closing
@@ -243,22 +250,23 @@ class Closing(Writable):
 
     def contradicts(self, _stored: StoredChange) -> bool:
         """Whether the request has another status than a first attempt would have given it."""
-        found = find_request(self.request.number)
-        return found is not None and found.status != self.status
+        request = find_request(self.request.number)
+        return request is not None and request.status != self.status
 
     @hides_secrets
     def make(self, author: Author) -> Answer:
-        request, number, seconds = self.request, self.request.number, author.timeout_seconds
+        request = self.request
+        number = request.number
         note = replace(author, user=self.user).note()
         command = CloseRequest(author.id, number, self.status, note)
         if self.status == RequestStatus.APPROVED:
             approved = _("Approved by %(user)s (request %(number)d):")
             approved %= {"user": note.user, "number": number}
             summary = f"{approved} {request.note.comment}"
-            expected = _validate(request, self.user, seconds)
+            expected = _validate(request, self.user, author.timeout_seconds)
             command = replace(command, expected=expected, comment=summary[:MAX_COMMENT_CHARACTERS])
         try:
-            return delivery.send(command, seconds)
+            return delivery.send(command, author.timeout_seconds)
         except ConflictError:
             _require_current(_require_open(number, find_request(number)))
             raise
@@ -275,6 +283,7 @@ def _require_open(number: int, request: ChangeRequest | None) -> ChangeRequest:
 
 
 def _require_allowed(user: object, request: ChangeRequest, status: str) -> object:
+    """Raise ApprovalRefusedError unless `user` may answer with `status`. Return whom to record."""
     facts = {"number": request.number, "user": username_of(user), "author": request.note.user}
     if status == RequestStatus.WITHDRAWN:
         if is_author(user, request):
@@ -282,9 +291,10 @@ def _require_allowed(user: object, request: ChangeRequest, status: str) -> objec
         problem = noop("Only %(author)s can withdraw request %(number)d. Decline it instead.")
     elif is_author(user, request):
         problem = noop("Request %(number)d is your own. Ask somebody else, or withdraw it.")
-    elif may_approve(account := account_of(user), request):
-        return account
     else:
+        account = require_account(user)
+        if may_approve(account, request):
+            return account
         problem = noop(
             "%(user)s may not answer request %(number)d. That takes the permissions to approve "
             "and to view its settings."
@@ -298,11 +308,13 @@ def _require_current(request: ChangeRequest) -> None:
         raise StaleRequestError(problem, number=request.number, reason=reason)
 
 
-def _validate(request: ChangeRequest, user: object, seconds: float | None) -> dict[str, int]:
+def _validate(
+    request: ChangeRequest, user: object, timeout_seconds: float | None
+) -> dict[str, int]:
     """Raise unless the change is valid now. Return the expected indexes for its compare-and-set."""
     names = [name for name in request.names if name in declared()]
     if move := move_needed(names, user, request.switch.keys() & names):
-        delivery.submit(move, seconds)
+        delivery.submit(move, timeout_seconds)
     # Read the indexes first, so that a concurrent change is either detected below or causes a
     # conflict when the command is applied.
     expected = expectations({name: latest().index_of(name) for name in names})

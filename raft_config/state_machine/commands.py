@@ -12,10 +12,15 @@ from .packing import PACKED_VERSION, is_packed, pack, unpack
 from .state import NO_NOTE, Note
 from .values import SALTED, has_conditions
 
-UPDATE, FIRE, CANCEL, COMBINE, REPLICATE = "update", "fire", "cancel", "combine", "replicate"
-"""The kinds of commands. A release that does not know a kind stops applying, and reports it."""
+# The kinds of commands. A release that does not know a kind stops applying, and reports it.
+UPDATE = "update"
+FIRE = "fire"
+CANCEL = "cancel"
+COMBINE = "combine"
+REPLICATE = "replicate"
+SKIP = "skip"
 
-SKIP, SKIP_PREFIX = "skip", b'{"entry":'
+SKIP_PREFIX = b'{"entry":'
 """Keys are sorted, so every `SkipCommand` has this prefix. The log is searched for it."""
 
 CONDITIONAL_UPDATE = "conditional update"
@@ -41,7 +46,9 @@ BOOKMARK = "bookmark"
 
 REWRITE = "rewrite"
 
-FILE, CLOSE = "request", "answer"
+FILE = "request"
+
+CLOSE = "answer"
 
 REWRITE_VERSION = 3
 """The protocol version that added `Rewrite`, and each other command that `_VERSIONS` omits."""
@@ -244,8 +251,10 @@ def version_needed(command: AnyCommand) -> int:
                 return version
     if not isinstance(command, Command):
         return _VERSIONS.get(type(command), REWRITE_VERSION)
-    if command.has_nesting or command.replaces:
-        return NEST_VERSION if command.has_nesting else REPLACE_VERSION
+    if command.has_nesting:
+        return NEST_VERSION
+    if command.replaces:
+        return REPLACE_VERSION
     if not (command.switch or command.has_conditions):
         return 1
     has_salt = any(str(text).startswith(SALTED) for text in command.values.values())
@@ -259,7 +268,7 @@ _ENCODER: Final = json.JSONEncoder(sort_keys=True, separators=(",", ":"), ensure
 
 def encode_command(command: AnyCommand, max_bytes: int | None = None) -> bytes:
     """Encode a command for the log. The result is packed if it would exceed `max_bytes`."""
-    content = {"request_id": command.request_id, **_content_of(command)}
+    content = {"request_id": command.request_id, **_json_fields(command)}
     # Let lone surrogates through: `check_command` rejects them with a helpful message.
     data = _ENCODER.encode(content).encode(errors="surrogatepass")
     return data if max_bytes is None or len(data) <= max_bytes else pack(data)
@@ -270,7 +279,7 @@ def entry_version(command: AnyCommand, data: bytes) -> int:
     return max(version_needed(command), PACKED_VERSION if is_packed(data) else 1)
 
 
-def _content_of(command: AnyCommand) -> dict[str, Any]:  # noqa: PLR0911 - one for each kind
+def _json_fields(command: AnyCommand) -> dict[str, Any]:  # noqa: PLR0911 - one for each kind
     if isinstance(command, FireSchedule):
         return {
             "kind": FIRE,
@@ -281,8 +290,7 @@ def _content_of(command: AnyCommand) -> dict[str, Any]:  # noqa: PLR0911 - one f
         return {"kind": REPLICATE, "machine": command.machine, "text": command.text}
     if isinstance(command, Bookmark):
         return {"kind": BOOKMARK, "record": [command.name, command.text, command.expected]}
-    noted = command.note
-    note = [noted.changed_at, noted.user, noted.origin, noted.node, noted.comment]
+    note = _encode_note(command.note)
     if isinstance(command, SkipCommand):
         entry = [command.index, command.skipped_request_id, command.machine, command.text]
         return {"kind": SKIP, "entry": entry, "note": note}
@@ -293,8 +301,10 @@ def _content_of(command: AnyCommand) -> dict[str, Any]:  # noqa: PLR0911 - one f
         outcome = [command.number, command.status, command.comment]
         return {"kind": CLOSE, "answer": outcome, "expected": dict(command.expected), "note": note}
     if isinstance(command, CancelSchedule):
-        keeps = {"keeps": True} if command.keeps else {}
-        return {"kind": CANCEL, "schedule_id": command.schedule_id, "note": note, **keeps}
+        content = {"kind": CANCEL, "schedule_id": command.schedule_id, "note": note}
+        if command.keeps:
+            content["keeps"] = True
+        return content
     if isinstance(command, CombineParts):
         return {
             "kind": COMBINE,
@@ -311,20 +321,40 @@ def _content_of(command: AnyCommand) -> dict[str, Any]:  # noqa: PLR0911 - one f
             "removed": dict(command.removed),
             "note": note,
         }
-    is_nest = command.has_nesting
-    nesting = [command.nests, list(command.encloses), dict(command.resumes), dict(command.returns)]
-    return {
-        "kind": SWITCH if command.switch and not is_nest else _UPDATES[version_needed(command)],
-        **({"switch": dict(command.switch)} if command.switch or is_nest else {}),
-        **({"replaces": list(command.replaces)} if command.replaces or is_nest else {}),
-        **({"nesting": nesting} if is_nest else {}),
+    return _update_fields(command)
+
+
+def _update_fields(command: Command) -> dict[str, Any]:
+    """The JSON fields of an update. Its kind tells a reader which optional fields it has."""
+    if command.switch and not command.has_nesting:
+        kind = SWITCH
+    else:
+        kind = _UPDATES[version_needed(command)]
+    content = {
+        "kind": kind,
         "values": dict(command.values),
         "reset": list(command.reset),
         "expected": dict(command.expected),
-        "note": note,
+        "note": _encode_note(command.note),
         "apply_at": command.apply_at,
         "expires_at": command.expires_at,
     }
+    if command.switch or kind == NEST:
+        content["switch"] = dict(command.switch)
+    if command.replaces or kind == NEST:
+        content["replaces"] = list(command.replaces)
+    if kind == NEST:
+        content["nesting"] = [
+            command.nests,
+            list(command.encloses),
+            dict(command.resumes),
+            dict(command.returns),
+        ]
+    return content
+
+
+def _encode_note(note: Note) -> list[Any]:
+    return [note.changed_at, note.user, note.origin, note.node, note.comment]
 
 
 def decode_command(data: bytes) -> AnyCommand:
@@ -334,79 +364,88 @@ def decode_command(data: bytes) -> AnyCommand:
     `storage.check_command` checks the other types.
     """
     try:
-        found = json.loads(unpack(data))
-        kind = found["kind"]
+        content = json.loads(unpack(data))
+        kind = content["kind"]
         if kind not in (*_UPDATES.values(), *_OTHER_KINDS):
             raise UnknownCommandError(kind)
-        return _decode(kind, found)
+        return _decode(kind, content)
     except (ArithmeticError, ValueError, KeyError, TypeError, RecursionError) as error:
         raise InvalidCommandError(f"The log entry is not a valid command: {error!r}.") from error
 
 
-def _decode(kind: str, found: Mapping[str, Any]) -> AnyCommand:  # noqa: PLR0911 - likewise
-    request_id = found["request_id"]
+def _decode(kind: str, content: Mapping[str, Any]) -> AnyCommand:  # noqa: PLR0911 - likewise
+    request_id = content["request_id"]
     if kind == FIRE:
-        return FireSchedule(request_id, found["schedule_id"], _instant(found["fired_at"]))
+        return FireSchedule(request_id, content["schedule_id"], _timestamp(content["fired_at"]))
     if kind == REPLICATE:
-        return MachineCommand(request_id, found["machine"], found["text"])
+        return MachineCommand(request_id, content["machine"], content["text"])
     if kind == BOOKMARK:
-        return Bookmark(request_id, *found["record"])
+        return Bookmark(request_id, *content["record"])
     if kind == SKIP:
-        index, skipped_id, machine, text = found["entry"]
-        return SkipCommand(request_id, index, skipped_id, machine, text, _note(found.get("note")))
+        index, skipped_id, machine, text = content["entry"]
+        return SkipCommand(
+            request_id, index, skipped_id, machine, text, _decode_note(content.get("note"))
+        )
     if kind == FILE:
-        (texts, requested, deadline), note = found["request"], _note(found["note"])
+        texts, requested, deadline = content["request"]
+        note = _decode_note(content["note"])
         return FileRequest(
-            request_id, texts, requested, found["expected"], _instant(deadline), note
+            request_id, texts, requested, content["expected"], _timestamp(deadline), note
         )
     if kind == CLOSE:
-        (number, status, comment), note = found["answer"], _note(found["note"])
-        return CloseRequest(request_id, number, status, note, found["expected"], comment)
+        number, status, comment = content["answer"]
+        note = _decode_note(content["note"])
+        return CloseRequest(request_id, number, status, note, content["expected"], comment)
     if kind == CANCEL:
-        note = _note(found.get("note"))
-        return CancelSchedule(request_id, found["schedule_id"], note, "keeps" in found)
+        note = _decode_note(content.get("note"))
+        return CancelSchedule(request_id, content["schedule_id"], note, keeps="keeps" in content)
     if kind == REWRITE:
-        note = _note(found["note"])
-        return Rewrite(request_id, found["texts"], found["renamed"], found["removed"], note)
+        note = _decode_note(content["note"])
+        return Rewrite(request_id, content["texts"], content["renamed"], content["removed"], note)
     if kind == COMBINE:
         return CombineParts(
             request_id,
-            tuple(found["parts"]),
-            tuple(found["reset"]),
-            found["expected"],
-            _note(found.get("note")),
+            tuple(content["parts"]),
+            tuple(content["reset"]),
+            content["expected"],
+            _decode_note(content.get("note")),
         )
-    nests, encloses, resumes, returns = found["nesting"] if kind == NEST else (False, (), {}, {})
+    return _decode_update(kind, request_id, content)
+
+
+def _decode_update(kind: str, request_id: str, content: Mapping[str, Any]) -> Command:
+    nests, encloses, resumes, returns = content["nesting"] if kind == NEST else (False, (), {}, {})
     return Command(
         request_id=request_id,
-        values=found["values"],
-        reset=tuple(found["reset"]),
-        expected=found["expected"],
-        note=_note(found.get("note")),
-        apply_at=_instant_or_none(found.get("apply_at")),
-        expires_at=_instant_or_none(found.get("expires_at")),
-        switch=found["switch"] if kind in (SWITCH, NEST) else {},
-        replaces=tuple(found["replaces"]) if kind in (REPLACE, NEST) else (),
+        values=content["values"],
+        reset=tuple(content["reset"]),
+        expected=content["expected"],
+        note=_decode_note(content.get("note")),
+        apply_at=_timestamp_or_none(content.get("apply_at")),
+        expires_at=_timestamp_or_none(content.get("expires_at")),
+        switch=content["switch"] if kind in (SWITCH, NEST) else {},
+        replaces=tuple(content["replaces"]) if kind in (REPLACE, NEST) else (),
         nests=nests,
         encloses=tuple(encloses),
         resumes=resumes,
-        returns={name: (text, id_) for name, (text, id_) in {**returns}.items()},
+        # Unpacking raises TypeError if `returns` is not a mapping.
+        returns={name: (text, end_id) for name, (text, end_id) in {**returns}.items()},
     )
 
 
-def _note(found: Any) -> Note:
-    if found is None:
+def _decode_note(items: Any) -> Note:
+    if items is None:
         return NO_NOTE
-    changed_at, user, origin, node, comment = found
-    return Note(_instant(changed_at), user, origin, node, comment)
+    changed_at, user, origin, node, comment = items
+    return Note(_timestamp(changed_at), user, origin, node, comment)
 
 
-def _instant(found: Any) -> float:
+def _timestamp(seconds: Any) -> float:
     """A timestamp as a float, so that it equals what any database returns for it."""
-    if type(found) not in (int, float):
-        raise TypeError(f"{found!r} is not an instant")
-    return float(found) + 0.0  # turns -0.0 into 0.0
+    if type(seconds) not in (int, float):
+        raise TypeError(f"{seconds!r} is not an instant")
+    return float(seconds) + 0.0  # turns -0.0 into 0.0
 
 
-def _instant_or_none(found: Any) -> float | None:
-    return None if found is None else _instant(found)
+def _timestamp_or_none(seconds: Any) -> float | None:
+    return None if seconds is None else _timestamp(seconds)

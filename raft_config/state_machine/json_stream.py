@@ -22,16 +22,23 @@ _END_OF_VALUE: Final = re.compile(r"\s*[,:\]}]")
 def object_of(content: Mapping[str, object]) -> Iterator[str]:
     """Yield a JSON object with sorted keys. A value that is an iterator must yield JSON itself."""
     yield "{"
-    for place, (key, value) in enumerate(sorted(content.items())):
-        yield f"{',' if place else ''}{_encode(key)}:"
-        yield from value if isinstance(value, Iterator) else (_encode(value),)
+    separator = ""
+    for key, value in sorted(content.items()):
+        yield f"{separator}{_encode(key)}:"
+        if isinstance(value, Iterator):
+            yield from value
+        else:
+            yield _encode(value)
+        separator = ","
     yield "}"
 
 
 def array_of(items: Iterable[object]) -> Iterator[str]:
     yield "["
-    for place, item in enumerate(items):
-        yield f"{',' if place else ''}{_encode(item)}"
+    separator = ""
+    for item in items:
+        yield f"{separator}{_encode(item)}"
+        separator = ","
     yield "]"
 
 
@@ -52,7 +59,8 @@ class JsonReader:
 
     def __init__(self, pieces: Iterable[bytes]) -> None:
         self._pieces = codecs.iterdecode(pieces, "utf-8")
-        self._text, self._at = "", 0
+        self._text = ""
+        self._position = 0
 
     def keys(self) -> Iterator[str]:
         """Yield the keys of the next object. The caller must read the value after each key."""
@@ -70,29 +78,29 @@ class JsonReader:
         self._peek()
         while True:
             try:
-                found, end = _decode(self._text, self._at)
+                value, end = _decode(self._text, self._position)
             except json.JSONDecodeError:
                 pass  # the value may continue in the next piece
             else:
                 # Without a delimiter after it, a number may also continue in the next piece.
                 if _END_OF_VALUE.match(self._text, end):
-                    self._at = end
-                    return found
+                    self._position = end
+                    return value
             self._read_more()
 
     def base64(self) -> Iterator[bytes]:
         """Yield the decoded bytes of the next string, in pieces."""
         self._expect('"')
-        while (end := self._text.find('"', self._at)) < 0:
-            end = len(self._text) - (len(self._text) - self._at) % 4
-            yield b64decode(self._text[self._at : end])
-            self._at = end
+        while (end := self._text.find('"', self._position)) < 0:
+            end = len(self._text) - (len(self._text) - self._position) % 4
+            yield b64decode(self._text[self._position : end])
+            self._position = end
             self._read_more()
-        yield b64decode(self._text[self._at : end])
-        self._at = end + 1
+        yield b64decode(self._text[self._position : end])
+        self._position = end + 1
 
     def end(self) -> None:
-        if self._text[self._at :].strip() or any(piece.strip() for piece in self._pieces):
+        if self._text[self._position :].strip() or any(piece.strip() for piece in self._pieces):
             raise ValueError("something follows its end")
 
     def _members(self, opening: str, closing: str) -> Iterator[None]:
@@ -107,20 +115,26 @@ class JsonReader:
     def _expect(self, character: str) -> None:
         if self._peek() != character:
             raise ValueError(f"{character} is missing")
-        self._at += 1
+        self._position += 1
 
     def _peek(self) -> str:
-        while not (found := _NOT_SPACE.search(self._text, self._at)):
+        while not (match := _NOT_SPACE.search(self._text, self._position)):
             self._read_more()
-        self._at = found.start()
-        return found[0]
+        self._position = match.start()
+        return match[0]
 
     def _read_more(self) -> None:
         """Double the unread part of the buffer, so that a long value is not parsed too often."""
-        parts, size = [self._text[self._at :]], 0
-        while size <= len(parts[0]) and (piece := next(self._pieces, "")):
+        unread = self._text[self._position :]
+        parts = [unread]
+        added = 0
+        while added <= len(unread):
+            piece = next(self._pieces, "")
+            if not piece:
+                break
             parts.append(piece)
-            size += len(piece)
-        if not size:
+            added += len(piece)
+        if not added:
             raise ValueError("it is malformed, or its end is missing")
-        self._text, self._at = "".join(parts), 0
+        self._text = "".join(parts)
+        self._position = 0

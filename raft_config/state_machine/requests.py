@@ -50,8 +50,15 @@ class ChangeRequest:
     def from_text(cls, text: str) -> ChangeRequest:
         """Parse the request that is stored in a history record."""
         number, texts, command, deadline, note, status, answer = json.loads(text)
-        outcome = RequestStatus(status), Note(*answer) if answer else None
-        return cls(number, texts, command, deadline, Note(*note), *outcome)
+        return cls(
+            number=number,
+            texts=texts,
+            encoded_command=command,
+            deadline=deadline,
+            note=Note(*note),
+            status=RequestStatus(status),
+            answer=Note(*answer) if answer else None,
+        )
 
     @property
     def command(self) -> Command | CancelSchedule:
@@ -81,9 +88,15 @@ class ChangeRequest:
 
     def filed(self) -> Changes:
         values = {**self.texts, REQUEST: self.encoded_command}
-        planned = Scheduled(self.number, self.deadline, values, self.note, self.deadline)
+        row = Scheduled(
+            self.number,
+            apply_at=self.deadline,
+            values=values,
+            note=self.note,
+            expires_at=self.deadline,
+        )
         record = _record(self, self.number, self.note)
-        return Changes(Answer(self.number), records=(record,), scheduled={self.number: planned})
+        return Changes(Answer(self.number), records=(record,), scheduled={self.number: row})
 
     def closed(self, status: str, answer: Note, index: int, note: Note | None = None) -> Changes:
         """The changes that close the request. The history record gets `note`, or else `answer`.

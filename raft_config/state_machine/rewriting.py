@@ -28,48 +28,54 @@ def rewritten(state: State, command: Rewrite) -> State:
 
     def text_for(name: str, text: str) -> str:
         if is_off(text):
-            return off_text(
-                *(inner_text and text_for(name, inner_text) for inner_text in inner_texts(text))
-            )
+            kept, meanwhile = inner_texts(text)
+            return off_text(kept and text_for(name, kept), meanwhile and text_for(name, meanwhile))
         return command.texts.get(text_key(name, text), text)
 
-    found = State()
+    after = State()
     for name, value in state.values.items():
         if name not in command.removed:
-            found.values[name] = Value(text_for(name, value.text), value.index)
-    for schedule_id, planned in state.scheduled.items():
+            after.values[name] = Value(text_for(name, value.text), value.index)
+    for schedule_id, row in state.scheduled.items():
         # A request is approved as a whole, so it keeps removed names, and becomes out of date.
-        kept = _without(planned.values, () if planned.is_request else command.removed)
-        if kept or not planned.values:
+        removed = () if row.is_request else command.removed
+        kept = _without(row.values, removed)
+        if kept or not row.values:
             texts = {name: text and text_for(name, text) for name, text in kept.items()}
-            interrupts = _without(planned.interrupts, command.removed)
-            found.scheduled[schedule_id] = replace(planned, values=texts, interrupts=interrupts)
+            interrupts = _without(row.interrupts, command.removed)
+            after.scheduled[schedule_id] = replace(row, values=texts, interrupts=interrupts)
     for name, former in sorted(command.renamed.items()):
-        _merge_names(found, (name, *former))
-    return found
+        _merge_names(after, (name, *former))
+    return after
 
 
 def _merge_names(state: State, names: Sequence[str]) -> None:
     """Merge a renamed setting into `names[0]`. As in a read, the first name with a value wins."""
-    stored = [name for name in names if name in state.values]
+    current_name = names[0]
+    stored_names = [name for name in names if name in state.values]
     # A temporary value may hide a value under a former name, which is restored when it ends.
-    lasting = _first(state.lasting_text(name) for name in stored)
-    values = [state.values.pop(name) for name in stored]
-    if values:
-        state.values[names[0]] = values[0]
-    for planned in list(state.scheduled.values()):
-        if not planned.values.keys().isdisjoint(names):
-            is_end = bool(values) and planned.end_of == values[0].index
-            known = next(name for name in names if name in planned.values)
-            interrupts = _without(planned.interrupts, names)
-            # With overlapping values, the end may restore a temporary value, not the permanent one.
-            if known in planned.interrupts:
-                interrupts[names[0]] = planned.interrupts[known]
-                is_end = is_end and not planned.interrupts[known]
-            text = lasting if is_end else _first(map(planned.values.get, names))
-            texts = {**_without(planned.values, names), names[0]: text}
-            merged = replace(planned, values=texts, interrupts=interrupts)
-            state.scheduled[planned.schedule_id] = merged
+    lasting = _first(state.lasting_text(name) for name in stored_names)
+    winner = state.values[stored_names[0]] if stored_names else None
+    for name in stored_names:
+        del state.values[name]
+    if winner:
+        state.values[current_name] = winner
+
+    for row in list(state.scheduled.values()):
+        if row.values.keys().isdisjoint(names):
+            continue
+        name_in_row = next(name for name in names if name in row.values)
+        interrupts = _without(row.interrupts, names)
+        if name_in_row in row.interrupts:
+            interrupts[current_name] = row.interrupts[name_in_row]
+        ends_winner = winner is not None and row.end_of == winner.index
+        # With overlapping values, the end may restore a temporary value, not the permanent one.
+        if ends_winner and not row.interrupts.get(name_in_row):
+            text = lasting
+        else:
+            text = _first(row.values.get(name) for name in names)
+        texts = {**_without(row.values, names), current_name: text}
+        state.scheduled[row.schedule_id] = replace(row, values=texts, interrupts=interrupts)
 
 
 def _without(by_name: Mapping[str, Content], names: Collection[str]) -> dict[str, Content]:

@@ -64,7 +64,15 @@ def read_scheduled(stored: Scheduled) -> Pending:
         return ChangeRequest.of(stored)
     if stored.note.origin == Origin.PART:
         return ChangePart(stored.schedule_id, stored.values, stored.note)
-    what = stored.schedule_id, stored.values, stored.apply_at
     if stored.end_of:
-        return TemporaryEnd(*what, stored.note, stored.interrupts)
-    return PlannedChange(*what, stored.expires_at, stored.note, (*stored.interrupts,))
+        return TemporaryEnd(
+            stored.schedule_id, stored.values, stored.apply_at, stored.note, stored.interrupts
+        )
+    return PlannedChange(
+        stored.schedule_id,
+        stored.values,
+        stored.apply_at,
+        stored.expires_at,
+        stored.note,
+        tuple(stored.interrupts),
+    )

@@ -34,12 +34,13 @@ class ScheduledChanges:
         """
         self._corrections = corrections
         self._corrected = (-1, -1)
+        """The term and the protocol version for which no correction was left to propose."""
         self._are_same = are_same
         self._load = pending
         self._at_once = min(at_once, MAX_PROPOSED_AT_ONCE)
         self._loaded_at = -1
         self._pending: Sequence[tuple[float, int]] = ()
-        self._under_way = (-1, -1)
+        self._last_proposal = (-1, -1)
         """The term of the last proposal, and the index of its last entry."""
 
     def due(
@@ -50,13 +51,13 @@ class ScheduledChanges:
         There are none until the last proposal is applied. It need not be repeated, because a leader
         never loses its own entries within a term.
         """
-        proposed_term, index = self._under_way
+        proposed_term, index = self._last_proposal
         if proposed_term == term and last_applied < index:
             return ()
         ids = self.due_ids(now, last_applied)
         commands: list[AnyCommand] = [FireSchedule.of(schedule_id, now) for schedule_id in ids]
         if commands or self._corrected != (term, version):
-            commands[:0] = self._corrections(ids, now)
+            commands = [*self._corrections(ids, now), *commands]
             if not commands:
                 self._corrected = term, version
         return tuple(map(encode_command, commands[: self._at_once]))
@@ -70,4 +71,4 @@ class ScheduledChanges:
 
     def note_proposed(self, term: int, last_index: int) -> None:
         """Remember that the commands from `due` are in the log, the last one at `last_index`."""
-        self._under_way = (term, last_index)
+        self._last_proposal = (term, last_index)

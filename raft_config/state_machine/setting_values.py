@@ -84,16 +84,16 @@ class Nesting:
     """For each setting that keeps its temporary value, the end that will set the new value."""
     returns: Mapping[str, tuple[str | None, int]] = field(default_factory=dict)
     """For each setting, the value that the new end restores, and the id of its end or 0."""
-    is_planned: bool = False
+    is_scheduled: bool = False
     """Whether a scheduled change is being applied.
 
     A scheduled change also interrupts a value that ends at the same time. An immediate change
     replaces such a value, as a correction.
     """
 
-    def goes_on(self, end: Scheduled, after: float) -> bool:
+    def continues(self, end: Scheduled, after: float) -> bool:
         """Whether the value that `end` belongs to continues after a value that ends at `after`."""
-        is_longer = end.apply_at > after or (self.is_planned and end.apply_at == after)
+        is_longer = end.apply_at > after or (self.is_scheduled and end.apply_at == after)
         return is_longer and end.schedule_id not in self.replaces
 
 
@@ -114,55 +114,66 @@ def set_values(
 
     See `changed_text` for `is_direct`.
     """
-    stored = {
-        name: changed_text(state.text_of(name), text, is_direct=is_direct)
-        for name, text in texts.items()
-        if name not in nesting.waits_for
-    }
-    values = {
-        name: None if text is None else Value(text, nesting.resumes.get(name) or index)
-        for name, text in stored.items()
-        if text is not None or name in state.values
-    }
+    values: dict[str, Value | None] = {}
+    new_texts = {}
+    for name, text in texts.items():
+        if name in nesting.waits_for:
+            continue
+        new_text = changed_text(state.text_of(name), text, is_direct=is_direct)
+        new_texts[name] = new_text
+        if new_text is not None:
+            values[name] = Value(new_text, nesting.resumes.get(name) or index)
+        elif name in state.values:
+            values[name] = None
     records = tuple(
-        Record(index, name, state.text_of(name), stored[name], note) for name in sorted(values)
+        Record(index, name, state.text_of(name), new_texts[name], note) for name in sorted(values)
     )
+
     ends: dict[int, Scheduled] = {}
     temporary = [name for name, value in values.items() if value]
     for name, end in nesting.waits_for.items():
         if expires_at is None or expires_at > end.apply_at:
-            returning = texts[name], index if expires_at else nesting.resumes.get(name, 0)
+            text = texts[name]
+            end_id = index if expires_at else nesting.resumes.get(name, 0)
             temporary.append(name)
         else:  # The new value expires no later than the one it waits for, so it never takes effect.
-            goes_on = partial(nesting.goes_on, after=end.apply_at)
-            returning = nesting.returns.get(name) or state.returning(name, goes_on)
-        ends[end.schedule_id] = _returning(ends.get(end.schedule_id, end), name, *returning)
+            continues = partial(nesting.continues, after=end.apply_at)
+            text, end_id = nesting.returns.get(name) or state.returning(name, continues)
+        current_end = ends.get(end.schedule_id, end)  # several settings may share one end
+        ends[end.schedule_id] = _end_that_restores(current_end, name, text, end_id)
     if expires_at is not None and temporary:
-        ends[index] = _end_of(state, temporary, nesting, Scheduled(index, expires_at, {}, note))
-    plans = _resumption(state, {name: texts[name] for name in values}, nesting, index, note)
+        empty_end = Scheduled(index, expires_at, {}, note)
+        ends[index] = _fill_end(state, temporary, nesting, empty_end)
+
+    plans = _record_resumed_ends(
+        state, {name: texts[name] for name in values}, nesting, index, note
+    )
     return Changes(Answer(index), values, records, ends, plans)
 
 
-def _end_of(state: State, names: Collection[str], nesting: Nesting, end: Scheduled) -> Scheduled:
-    values, interrupts = {}, {}
+def _fill_end(state: State, names: Collection[str], nesting: Nesting, end: Scheduled) -> Scheduled:
+    """A copy of the new `end` with the value to restore for each of `names`."""
+    values = {}
+    interrupts = {}
     for name in names:
         if name in nesting.returns:
             values[name], interrupts[name] = nesting.returns[name]
         elif name in nesting.interrupts:
-            goes_on = partial(nesting.goes_on, after=end.apply_at)
-            values[name], interrupts[name] = state.returning(name, goes_on)
+            continues = partial(nesting.continues, after=end.apply_at)
+            values[name], interrupts[name] = state.returning(name, continues)
         else:
             values[name] = state.lasting_text(name)
     return replace(end, values=values, end_of=end.schedule_id, interrupts=interrupts)
 
 
-def _returning(end: Scheduled, name: str, text: str | None, index: int) -> Scheduled:
-    """A copy of `end` that restores `text` for `name`. `index` is 0 if `text` is permanent."""
-    values, interrupts = {**end.values, name: text}, {**end.interrupts, name: index}
+def _end_that_restores(end: Scheduled, name: str, text: str | None, end_id: int) -> Scheduled:
+    """A copy of `end` that restores `text` for `name`. `end_id` is 0 if `text` is permanent."""
+    values = {**end.values, name: text}
+    interrupts = {**end.interrupts, name: end_id}
     return replace(end, values=values, interrupts=interrupts)
 
 
-def _resumption(
+def _record_resumed_ends(
     state: State, texts: Texts, nesting: Nesting, index: int, note: Note
 ) -> tuple[Plan, ...]:
     """The history record of the ends that apply again, if there are any.
@@ -183,7 +194,7 @@ def _resumption(
         end = state.scheduled[end_id]
         values = {name: text for name, text in end.values.items() if name in names_by_end[end_id]}
         other_ends.append(replace(end, values=values))
-    plan = Plan(
+    record = Plan(
         index,
         schedule_id=first_id,
         values={name: texts[name] for name in names_by_end[first_id]},
@@ -193,4 +204,4 @@ def _resumption(
         note=note,
         replaced=tuple(other_ends),
     )
-    return (plan,)
+    return (record,)

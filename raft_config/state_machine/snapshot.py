@@ -24,13 +24,15 @@ from .json_stream import JsonReader, array_of, base64_of, object_of
 from .state import Answer, Note, Plan, Record, Scheduled, State
 from .values import Value
 
-SETTINGS_FORMAT, MACHINES_FORMAT, NESTED_FORMAT = FORMATS = 1, 2, 3
-"""MACHINES_FORMAT adds the snapshots and the results of the project's own state machines.
+SETTINGS_FORMAT = 1
+MACHINES_FORMAT = 2
+"""Adds the snapshots and the results of the project's own state machines."""
+NESTED_FORMAT = 3
+"""Adds `Scheduled.interrupts`."""
+FORMATS = (SETTINGS_FORMAT, MACHINES_FORMAT, NESTED_FORMAT)
+"""A later format is used only where the state needs it."""
 
-NESTED_FORMAT adds `Scheduled.interrupts`. Each is used only where the state needs it.
-"""
-
-_fields_of = attrgetter(*(field.name for field in fields(Note)))
+_note_fields = attrgetter(*(field.name for field in fields(Note)))
 """Returns the fields of a note. `dataclasses.astuple` would copy each, and is much slower."""
 
 
@@ -105,20 +107,24 @@ def stream_snapshot(
     head: State, archive: Archive, *, only_settings: bool = False
 ) -> Iterator[bytes]:
     """Like `dump_snapshot`, in pieces."""
-    last_older = min((answer.index for answer in head.answered.values()), default=NO_END) - 1
+    oldest_answer = min((answer.index for answer in head.answered.values()), default=NO_END)
+    last_older = oldest_answer - 1  # the last index of `older_history`
+    values = {name: [value.text, value.index] for name, value in head.values.items()}
+    answered = {
+        request_id: [answer.index, list(answer.conflicts)]
+        for request_id, answer in head.answered.items()
+    }
+    scheduled = [dump_scheduled(row) for _id, row in sorted(head.scheduled.items())]
     content: dict[str, object] = {
         "format": SETTINGS_FORMAT,
-        "values": {name: [value.text, value.index] for name, value in head.values.items()},
-        "answered": {
-            request_id: [answer.index, list(answer.conflicts)]
-            for request_id, answer in head.answered.items()
-        },
-        "scheduled": [dump_scheduled(schedule) for _, schedule in sorted(head.scheduled.items())],
+        "values": values,
+        "answered": answered,
+        "scheduled": scheduled,
         "history": _dump_history(archive.history(last_older, NO_END)),
     }
     if not only_settings:
         content |= _uncompared_parts(archive, last_older) | _machines_part(head, archive)
-    if any(schedule.interrupts for schedule in head.scheduled.values()):
+    if any(row.interrupts for row in head.scheduled.values()):
         content["format"] = NESTED_FORMAT
     return map(str.encode, object_of(content))
 
@@ -140,7 +146,8 @@ def _uncompared_parts(archive: Archive, last_older: int) -> dict[str, object]:
 
 def _machines_part(head: State, archive: Archive) -> dict[str, object]:
     results = {id_: answer.result for id_, answer in head.answered.items() if answer.result}
-    machines = {**{name: [data] for name, data in head.machines.items()}, **archive.machines}
+    machines: dict[str, Iterable[bytes]] = {name: [data] for name, data in head.machines.items()}
+    machines.update(archive.machines)
     if not (machines or results):
         return {}
     encoded = object_of({name: base64_of(pieces) for name, pieces in machines.items()})
@@ -150,7 +157,7 @@ def _machines_part(head: State, archive: Archive) -> dict[str, object]:
 def _dump_history(history: Iterable[Record]) -> Iterator[str]:
     # All changes of one entry share its note.
     return array_of(
-        (index, _fields_of(note), {record.name: [record.old, record.new] for record in records})
+        (index, _note_fields(note), {record.name: [record.old, record.new] for record in records})
         for (index, note), records in groupby(history, attrgetter("index", "note"))
     )
 
@@ -179,76 +186,93 @@ def read_snapshot(pieces: Iterable[bytes], sink: ArchiveSink) -> State:
     Raises the errors of `load_snapshot`, possibly after `sink` has received part of the archive.
     """
     try:
-        return _load_head(_read(JsonReader(pieces), sink))
+        return _load_head(_read_head(JsonReader(pieces), sink))
     except (AttributeError, LookupError, RecursionError, TypeError, ValueError) as error:
         raise InvalidCommandError(f"This is not a valid snapshot: {error!r}.") from error
 
 
-def _read(reader: JsonReader, sink: ArchiveSink) -> dict[str, Any]:
-    found: dict[str, Any] = {"machines": {}}
+def _read_head(reader: JsonReader, sink: ArchiveSink) -> dict[str, Any]:
+    head: dict[str, Any] = {"machines": {}}
     for key in reader.keys():  # noqa: SIM118 - it is not a dict
         if key in ("history", "older_history"):
             sink.add_history(record for entry in reader.items() for record in _load_records(*entry))
-            found[key] = ()
+            head[key] = ()
         elif key in ("plans", "replaced"):
             sink.add_plans(_load_plan(*plan) for plan in reader.items())
         elif key == "machines":
-            found[key] = {name: sink.add_machine(name, reader.base64()) for name in reader.keys()}  # noqa: SIM118
+            head[key] = {name: sink.add_machine(name, reader.base64()) for name in reader.keys()}  # noqa: SIM118
         else:
-            found[key] = reader.value()
-            if key == "format" and found[key] not in FORMATS:
-                raise UnknownCommandError(f"snapshot format {found[key]}")
+            head[key] = reader.value()
+            if key == "format" and head[key] not in FORMATS:
+                raise UnknownCommandError(f"snapshot format {head[key]}")
     reader.end()
-    if missing := {"format", "history"} - found.keys():
+    if missing := {"format", "history"} - head.keys():
         raise KeyError(min(missing))
-    return found
+    return head
 
 
-def _load_head(found: Mapping[str, Any]) -> State:
-    results = found.get("results", {})
+def _load_head(head: Mapping[str, Any]) -> State:
+    results = head.get("results", {})
     answers = {
         request_id: Answer(index, tuple(conflicts), results.get(request_id, ""))
-        for request_id, (index, conflicts) in found["answered"].items()
+        for request_id, (index, conflicts) in head["answered"].items()
     }
-    scheduled = [load_scheduled(schedule) for schedule in found["scheduled"]]
-    return State(
-        {name: Value(text, index) for name, (text, index) in found["values"].items()},
-        dict(sorted(answers.items(), key=lambda item: item[1].index)),
-        {schedule.schedule_id: schedule for schedule in scheduled},
-        {name: data for name, data in found["machines"].items() if data is not None},
-    )
+    rows = [load_scheduled(items) for items in head["scheduled"]]
+    values = {name: Value(text, index) for name, (text, index) in head["values"].items()}
+    answers_in_log_order = dict(sorted(answers.items(), key=lambda item: item[1].index))
+    scheduled = {row.schedule_id: row for row in rows}
+    machines = {name: data for name, data in head["machines"].items() if data is not None}
+    return State(values, answers_in_log_order, scheduled, machines)
 
 
 # -- the rows
 
 
 def _dump_plan(plan: Plan) -> list[Any]:
-    what = plan.index, plan.schedule_id, dict(plan.values)
-    return [_fields_of(plan.note), *what, plan.apply_at, plan.expires_at, plan.is_cancelled]
+    return [
+        _note_fields(plan.note),
+        plan.index,
+        plan.schedule_id,
+        dict(plan.values),
+        plan.apply_at,
+        plan.expires_at,
+        plan.is_cancelled,
+    ]
 
 
-def _load_plan(note: list[Any], *row: Any) -> Plan:
-    index, schedule_id, values, apply_at, expires_at, is_cancelled, *replaced = row
-    what = index, schedule_id, values, apply_at, expires_at, is_cancelled
-    return Plan(*what, Note(*note), tuple(map(load_scheduled, chain(*replaced))))
+def _load_plan(note: list[Any], *items: Any) -> Plan:
+    # Only the records under the key "replaced" have the last item, a list of rows.
+    index, schedule_id, values, apply_at, expires_at, is_cancelled, *optional = items
+    return Plan(
+        index=index,
+        schedule_id=schedule_id,
+        values=values,
+        apply_at=apply_at,
+        expires_at=expires_at,
+        is_cancelled=is_cancelled,
+        note=Note(*note),
+        replaced=tuple(load_scheduled(row) for row in chain(*optional)),
+    )
 
 
 def dump_scheduled(scheduled: Scheduled) -> list[Any]:
     """Convert a row of the schedule to a list that can be encoded as JSON."""
-    return [
+    items = [
         scheduled.schedule_id,
         scheduled.apply_at,
         dict(scheduled.values),
-        _fields_of(scheduled.note),
+        _note_fields(scheduled.note),
         scheduled.expires_at,
         scheduled.end_of,
-        *([dict(scheduled.interrupts)] if scheduled.interrupts else ()),
     ]
+    if scheduled.interrupts:
+        items.append(dict(scheduled.interrupts))
+    return items
 
 
-def load_scheduled(found: list[Any]) -> Scheduled:
-    schedule_id, apply_at, values, note, expires_at, guard, *interrupts = found
-    return Scheduled(schedule_id, apply_at, values, Note(*note), expires_at, guard, *interrupts)
+def load_scheduled(items: list[Any]) -> Scheduled:
+    schedule_id, apply_at, values, note, expires_at, end_of, *interrupts = items
+    return Scheduled(schedule_id, apply_at, values, Note(*note), expires_at, end_of, *interrupts)
 
 
 def _load_records(

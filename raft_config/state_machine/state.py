@@ -49,7 +49,8 @@ BOOKMARKS = "raft_config:notify:"
 MUTED = f"{BOOKMARKS}*"
 """While this name is set, no notifications are sent: the settings came from another database."""
 
-MUTED_AS_COPY, MUTED_UNLESS_MOVED = "true", '"unless moved"'
+MUTED_AS_COPY = "true"
+MUTED_UNLESS_MOVED = '"unless moved"'
 """The values of MUTED. The second exempts a site that has only moved, and has notified before."""
 
 Key = TypeVar("Key")
@@ -172,7 +173,7 @@ class Plan:
     schedule_id: int
     values: Mapping[str, str | None]
     apply_at: float | None
-    """None if the values were in force already, and only their end was planned or cancelled."""
+    """None if the values were in force already, and only their end was scheduled or cancelled."""
     expires_at: float | None
     is_cancelled: bool
     note: Note
@@ -239,17 +240,21 @@ class State:
 
         Return None if none of `schedule_ids` belongs to an interrupted value.
         """
-        pairs = pairwise(self.ends_of(name))
-        return next((end for end, later in pairs if later.schedule_id in schedule_ids), None)
+        for end, later in pairwise(self.ends_of(name)):
+            if later.schedule_id in schedule_ids:
+                return end
+        return None
 
-    def returning(self, name: str, goes_on: Callable[[Scheduled], bool]) -> tuple[str | None, int]:
-        """The first temporary value in the chain whose end satisfies `goes_on`, and that end's id.
+    def returning(
+        self, name: str, continues: Callable[[Scheduled], bool]
+    ) -> tuple[str | None, int]:
+        """The first temporary value in the chain whose end satisfies `continues`, and its end's id.
 
         If there is none, return the permanent value and 0.
         """
         text = kept_text(self.text_of(name))
         for end in self.ends_of(name):
-            if goes_on(end):
+            if continues(end):
                 return text, end.schedule_id
             text = end.values[name]
         return text, 0
@@ -260,7 +265,8 @@ class State:
         A new temporary change restores this value, even if the current value is itself temporary.
         So nothing temporary remains, no matter which of the two changes ends first.
         """
-        return self.returning(name, lambda _end: False)[0]
+        text, _end_id = self.returning(name, lambda _end: False)
+        return text
 
     def temporary_text(self, end: Scheduled, name: str) -> str | None:
         """The temporary value that `end` belongs to: the stored one, unless it is interrupted."""
@@ -271,24 +277,29 @@ class State:
         """Whether the setting was switched off during a temporary value that is still in force."""
         text = self.text_of(name)
         kept, meanwhile = inner_texts(text)
-        return is_off(text) and kept == meanwhile != self.lasting_text(name)
+        return is_off(text) and kept == meanwhile and kept != self.lasting_text(name)
 
-    def still_wanted(self, planned: Scheduled) -> Mapping[str, str | None]:
+    def still_wanted(self, row: Scheduled) -> Mapping[str, str | None]:
         """The values that a scheduled change sets. An expiry skips settings changed since."""
-        return {
-            name: text
-            for name, text in planned.values.items()
-            if not planned.end_of
-            or self.index_of(name) == planned.end_of
-            or self.end_before(name, [planned.end_of])
-        }
+        if not row.end_of:
+            return dict(row.values)
+        texts = {}
+        for name, text in row.values.items():
+            is_in_force = self.index_of(name) == row.end_of
+            if is_in_force or self.end_before(name, [row.end_of]):  # or else interrupted
+                texts[name] = text
+        return texts
 
     def texts(self) -> Iterator[tuple[str, str]]:
         """Yield (name, encoded value) for each value in force, kept while off, or scheduled."""
         for name, value in self.values.items():
-            yield from ((name, text) for text in dict.fromkeys(inner_texts(value.text)) if text)
-        for planned in self.scheduled.values():
-            yield from ((name, text) for name, text in self.still_wanted(planned).items() if text)
+            for text in dict.fromkeys(inner_texts(value.text)):
+                if text:
+                    yield name, text
+        for row in self.scheduled.values():
+            for name, text in self.still_wanted(row).items():
+                if text:
+                    yield name, text
 
     def apply_changes(self, request_id: str, index: int, changes: Changes) -> None:
         """Apply the changes of the entry at `index`, and remember the answer to its request."""

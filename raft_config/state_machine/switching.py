@@ -31,8 +31,8 @@ def inner_texts(text: str | None) -> tuple[str | None, str | None]:
     """Return (`held`, `meanwhile`). For a setting that is on, both are its encoded value."""
     if text is None or not is_off(text):
         return text, text
-    found = json.loads(text)
-    return found["held"], found["meanwhile"]
+    content = json.loads(text)
+    return content["held"], content["meanwhile"]
 
 
 def kept_text(text: str | None) -> str | None:
@@ -42,7 +42,12 @@ def kept_text(text: str | None) -> str | None:
 
 def changed_text(before: str | None, new: str | None, *, is_direct: bool) -> str | None:
     """The string to store after a change to `new`. `is_direct` means immediate and permanent."""
-    return off_text(new, new if is_direct else inner_texts(before)[1]) if is_off(before) else new
+    if not is_off(before):
+        return new
+    if is_direct:
+        return off_text(new, new)
+    _kept, meanwhile = inner_texts(before)
+    return off_text(new, meanwhile)
 
 
 def switched_text(text: str | None, *, off: bool) -> str | None:

@@ -66,48 +66,59 @@ def _passes_seal(command: AnyCommand) -> bool:
     The command that resets SEAL is allowed. So is a `SkipCommand`, because the skip itself took
     effect at an earlier index.
     """
-    lifts_it = isinstance(command, Command) and SEAL in command.reset
-    return lifts_it or isinstance(command, SkipCommand)
+    lifts_seal = isinstance(command, Command) and SEAL in command.reset
+    return lifts_seal or isinstance(command, SkipCommand)
 
 
 def _change(state: State, command: Command, index: int) -> Changes:
     """Apply an update and remove the scheduled changes that it replaces: both, or neither."""
-    if conflicts := _conflicts_of(state, command):
+    if conflicts := _update_conflicts(state, command):
         return Changes(Answer(index, conflicts))
     texts: Texts = {**dict.fromkeys(command.reset), **command.values}
     start, end = command.apply_at, command.expires_at
-    interrupts = dict.fromkeys(texts if command.nests and end else (), 0)
+    interrupts = dict.fromkeys(texts, 0) if command.nests and end else {}
     if start is None:
         nesting = NO_NESTING
         if command.has_nesting:
-            waits_for = _running_ends(state, command, texts) if command.nests else {}
             nesting = Nesting(
-                interrupts, command.replaces, command.resumes, waits_for, command.returns
+                interrupts=interrupts,
+                replaces=command.replaces,
+                resumes=command.resumes,
+                waits_for=_ends_to_wait_for(state, command, texts) if command.nests else {},
+                returns=command.returns,
             )
         changes = set_values(
             state, texts, index, command.note, end, is_direct=end is None, nesting=nesting
         )
-        changes = _switch(state, changes, command) if command.switch else changes
-        # The new values take effect only when a running temporary value ends.
+        if command.switch:
+            changes = _switch(state, changes, command)
         if not changes.values:
+            # The new values take effect only when a running temporary value ends.
             start = min((row.apply_at for row in nesting.waits_for.values()), default=None)
     else:
-        planned = Scheduled(index, start, texts, command.note, end, interrupts=interrupts)
-        changes = Changes(Answer(index), scheduled={index: planned})
-    touched = {**changes.scheduled, **dict.fromkeys(command.replaces)}
+        new_row = Scheduled(index, start, texts, command.note, end, interrupts=interrupts)
+        changes = Changes(Answer(index), scheduled={index: new_row})
+
+    touched = {**changes.scheduled, **dict.fromkeys(command.replaces)}  # None removes a row
     scheduled = {**_enclosed(state, command, texts), **touched}
-    if not scheduled or command.note.origin == Origin.PART:
-        return replace(changes, scheduled=scheduled) if scheduled else changes
-    own = Plan(index, index, texts, start, end, is_cancelled=False, note=command.note)
-    plan = next(iter(changes.plans), own)
-    replaced = tuple(state.scheduled[id_] for id_ in sorted(touched) if id_ != index)
-    plan = replace(plan, replaced=(*plan.replaced, *replaced))
-    return replace(changes, scheduled=scheduled, plans=(plan,))
+    if not scheduled:
+        return changes
+    if command.note.origin == Origin.PART:  # the history does not show parts
+        return replace(changes, scheduled=scheduled)
+
+    # Record the change of the schedule in the history, with the original rows for an undo.
+    if changes.plans:
+        record = changes.plans[0]
+    else:
+        record = Plan(index, index, texts, start, end, is_cancelled=False, note=command.note)
+    originals = [state.scheduled[row_id] for row_id in sorted(touched) if row_id != index]
+    record = replace(record, replaced=(*record.replaced, *originals))
+    return replace(changes, scheduled=scheduled, plans=(record,))
 
 
-def _conflicts_of(state: State, command: Command) -> tuple[str, ...]:
+def _update_conflicts(state: State, command: Command) -> tuple[str, ...]:
     replaced = map(state.scheduled.get, command.replaces)
-    if any(planned is None or planned.is_request for planned in replaced):
+    if any(row is None or row.is_request for row in replaced):
         return (NOT_PENDING,)
     conflicts = _conflicts(state, command.expected)
     # A switch-off keeps the value's index, so `expected` cannot detect it.
@@ -122,19 +133,23 @@ def _conflicts_of(state: State, command: Command) -> tuple[str, ...]:
     return conflicts + tuple(sorted(command.returns.keys() - command.values.keys()))
 
 
-def _running_ends(state: State, command: Command, names: Collection[str]) -> dict[str, Scheduled]:
+def _ends_to_wait_for(
+    state: State, command: Command, names: Collection[str]
+) -> dict[str, Scheduled]:
     """Compute `Nesting.waits_for` for a command that `nests`; see `setting_values`."""
-    found = {}
+    waits_for = {}
     for name in names:
-        ends = state.ends_of(name)
         if command.replaces:
-            end = state.end_before(name, command.replaces)
-        else:
-            waited = (end for end in ends[::-1] if end.schedule_id in command.encloses)
-            end = next(waited if command.expires_at else reversed(ends), None)
-        if end:
-            found[name] = end
-    return found
+            if end := state.end_before(name, command.replaces):
+                waits_for[name] = end
+            continue
+        # A permanent value waits for all running values, a temporary one for those it encloses.
+        ends = state.ends_of(name)
+        if command.expires_at:
+            ends = [end for end in ends if end.schedule_id in command.encloses]
+        if ends:
+            waits_for[name] = ends[-1]
+    return waits_for
 
 
 def _enclosed(state: State, command: Command, names: Collection[str]) -> dict[int, Scheduled]:
@@ -142,24 +157,31 @@ def _enclosed(state: State, command: Command, names: Collection[str]) -> dict[in
 
     A change that has started in the meantime is skipped.
     """
-    found = {}
-    for planned in map(state.scheduled.get, command.encloses):
-        if planned and not (planned.end_of or planned.is_request):
-            shared = dict.fromkeys(planned.values.keys() & names, 0)
-            found[planned.schedule_id] = replace(
-                planned, interrupts=shared | {**planned.interrupts}
-            )
-    return found
+    enclosed = {}
+    for schedule_id in command.encloses:
+        row = state.scheduled.get(schedule_id)
+        if row is None or row.end_of or row.is_request:
+            continue
+        interrupts = dict.fromkeys(row.values.keys() & names, 0)
+        interrupts.update(row.interrupts)
+        enclosed[row.schedule_id] = replace(row, interrupts=interrupts)
+    return enclosed
 
 
 def _switch(state: State, changes: Changes, command: Command) -> Changes:
     """Add the switches to the other changes. A switch that is already set changes nothing."""
-    index, values = changes.answer.index, dict(changes.values)
+    index = changes.answer.index
+    values = dict(changes.values)
     for name, off in command.switch.items():
-        before = values.get(name, state.values.get(name))
-        text = switched_text(before.text if before else None, off=off)
-        if text != (before.text if before else None):
-            values[name] = None if text is None else Value(text, before.index if before else index)
+        old = values.get(name, state.values.get(name))
+        old_text = old.text if old else None
+        new_text = switched_text(old_text, off=off)
+        if new_text == old_text:
+            continue
+        if new_text is None:
+            values[name] = None
+        else:
+            values[name] = Value(new_text, old.index if old else index)
     records = tuple(
         Record(index, name, state.text_of(name), value.text if value else None, command.note)
         for name, value in sorted(values.items())
@@ -169,74 +191,93 @@ def _switch(state: State, changes: Changes, command: Command) -> Changes:
 
 def _fire(state: State, command: FireSchedule, index: int) -> Changes:
     """Apply a scheduled change and remove it from the schedule, so that it is applied only once."""
-    planned = state.scheduled.get(command.schedule_id)
-    if planned is None:
+    row = state.scheduled.get(command.schedule_id)
+    if row is None:
         return Changes(Answer(index))
-    if planned.is_request:
-        end = Note(command.fired_at, origin=Origin.EXPIRY)
-        return ChangeRequest.of(planned).closed(RequestStatus.EXPIRED, end, index)
-    origin = Origin.EXPIRY if planned.end_of else Origin.SCHEDULE
+    if row.is_request:
+        expiry_note = Note(command.fired_at, origin=Origin.EXPIRY)
+        return ChangeRequest.of(row).closed(RequestStatus.EXPIRED, expiry_note, index)
+    origin = Origin.EXPIRY if row.end_of else Origin.SCHEDULE
     # If there was no leader at `apply_at`, a temporary change may have expired before it starts.
-    is_over = planned.expires_at is not None and planned.expires_at <= command.fired_at
-    texts = {} if is_over else state.still_wanted(planned)
-    nesting = _nesting_of(state, planned, texts)
+    is_over = row.expires_at is not None and row.expires_at <= command.fired_at
+    texts = {} if is_over else state.still_wanted(row)
+    nesting = _nesting_when_due(state, row, texts)
     # If all the settings resume the same longer value, use that value's author and comment.
-    resumed = {nesting.resumes.get(name, 0) for name in texts}
-    source = state.scheduled.get(min(resumed), planned) if len(resumed) == 1 else planned
+    source = row
+    resumed_ids = {nesting.resumes.get(name, 0) for name in texts}
+    if len(resumed_ids) == 1:
+        (resumed_id,) = resumed_ids
+        source = state.scheduled.get(resumed_id, row)
     note = replace(source.note, changed_at=command.fired_at, origin=origin)
-    changes = set_values(state, texts, index, note, planned.expires_at, nesting=nesting)
-    if planned.expires_at is not None and changes.values:
+    changes = set_values(state, texts, index, note, row.expires_at, nesting=nesting)
+    if row.expires_at is not None and changes.values:
         # Record the end in the history, as for a temporary value that starts at once.
         started = {name: texts[name] for name in changes.values}
-        plan = Plan(index, index, started, None, planned.expires_at, is_cancelled=False, note=note)
-        changes = replace(changes, plans=(plan,))
-    return replace(changes, scheduled={**changes.scheduled, planned.schedule_id: None})
+        record = Plan(index, index, started, None, row.expires_at, is_cancelled=False, note=note)
+        changes = replace(changes, plans=(record,))
+    return replace(changes, scheduled={**changes.scheduled, row.schedule_id: None})
 
 
-def _nesting_of(state: State, planned: Scheduled, names: Collection[str]) -> Nesting:
+def _nesting_when_due(state: State, row: Scheduled, names: Collection[str]) -> Nesting:
     """The `Nesting` for a row of the schedule that is due; see `setting_values`."""
-    if planned.end_of:
-        resumes = {name: id_ for name, id_ in planned.interrupts.items() if id_ in state.scheduled}
-        ends = {name: state.end_before(name, [planned.end_of]) for name in names}
-        return Nesting(resumes=resumes, waits_for={name: end for name, end in ends.items() if end})
-    waits_for, until = {}, planned.expires_at or 0
+    waits_for = {}
+    if row.end_of:
+        resumes = {
+            name: end_id for name, end_id in row.interrupts.items() if end_id in state.scheduled
+        }
+        for name in names:
+            if end := state.end_before(name, [row.end_of]):
+                waits_for[name] = end
+        return Nesting(resumes=resumes, waits_for=waits_for)
+    until = row.expires_at or 0
     for name in names:
         # A shorter value that was due at the same time may have been applied first. Wait for it to
         # end.
         for end in state.ends_of(name):
-            is_within = planned.apply_at <= end.note.changed_at and end.apply_at < until
+            is_within = row.apply_at <= end.note.changed_at and end.apply_at < until
             if not (is_within and name in end.interrupts):
                 break
             waits_for[name] = end
-    return Nesting(planned.interrupts, waits_for=waits_for, is_planned=True)
+    return Nesting(row.interrupts, waits_for=waits_for, is_scheduled=True)
 
 
 def _cancel(state: State, command: CancelSchedule, index: int) -> Changes:
-    planned = state.scheduled.get(command.schedule_id)
-    if planned is None or planned.is_request:
+    row = state.scheduled.get(command.schedule_id)
+    if row is None or row.is_request:
         return Changes(Answer(index, (NOT_PENDING,)))
-    texts = planned.values
-    times: tuple[float | None, float | None] = planned.apply_at, planned.expires_at
-    if planned.end_of:  # the history shows the values that become permanent
-        texts = {name: state.temporary_text(planned, name) for name in state.still_wanted(planned)}
-        times = None, planned.apply_at
-    plan = Plan(index, planned.schedule_id, texts, *times, is_cancelled=True, note=command.note)
-    plans = () if planned.note.origin == Origin.PART else (replace(plan, replaced=(planned,)),)
-    return Changes(Answer(index), scheduled={planned.schedule_id: None}, plans=plans)
+    changes = Changes(Answer(index), scheduled={row.schedule_id: None})
+    if row.note.origin == Origin.PART:  # the history does not show parts
+        return changes
+    record = Plan(
+        index,
+        schedule_id=row.schedule_id,
+        values=row.values,
+        apply_at=row.apply_at,
+        expires_at=row.expires_at,
+        is_cancelled=True,
+        note=command.note,
+        replaced=(row,),
+    )
+    if row.end_of:  # the history shows the values that become permanent
+        kept = {name: state.temporary_text(row, name) for name in state.still_wanted(row)}
+        record = replace(record, values=kept, apply_at=None, expires_at=row.apply_at)
+    return replace(changes, plans=(record,))
 
 
 def _combine(state: State, command: CombineParts, index: int) -> Changes:
     """Apply all parts of a large change, or none if one of them was cancelled."""
     parts = [state.scheduled[part_id] for part_id in command.parts if part_id in state.scheduled]
-    gone = dict.fromkeys(part.schedule_id for part in parts)
+    removals = dict.fromkeys(part.schedule_id for part in parts)
     is_whole = len(parts) == len(command.parts)
     conflicts = _conflicts(state, command.expected) if is_whole else (NOT_PENDING,)
     if conflicts:
-        return Changes(Answer(index, conflicts), scheduled=gone)
+        return Changes(Answer(index, conflicts), scheduled=removals)
     texts: dict[str, str | None] = dict.fromkeys(command.reset)
     for part in parts:
         texts.update(part.values)
-    return replace(set_values(state, texts, index, command.note, is_direct=True), scheduled=gone)
+    return replace(
+        set_values(state, texts, index, command.note, is_direct=True), scheduled=removals
+    )
 
 
 def _rewrite(state: State, command: Rewrite, index: int) -> Changes:
@@ -254,8 +295,8 @@ def _rewrite(state: State, command: Rewrite, index: int) -> Changes:
     )
     scheduled = {
         schedule_id: after.scheduled.get(schedule_id)
-        for schedule_id, planned in state.scheduled.items()
-        if after.scheduled.get(schedule_id) != planned
+        for schedule_id, row in state.scheduled.items()
+        if after.scheduled.get(schedule_id) != row
     }
     return Changes(Answer(index), values, records, scheduled)
 
@@ -263,16 +304,19 @@ def _rewrite(state: State, command: Rewrite, index: int) -> Changes:
 def _file(state: State, command: FileRequest, index: int) -> Changes:
     if conflicts := _conflicts(state, command.expected):
         return Changes(Answer(index, conflicts))
-    requested = command.texts, command.encoded_command
-    return ChangeRequest(index, *requested, command.deadline, command.note).filed()
+    request = ChangeRequest(
+        index, command.texts, command.encoded_command, command.deadline, command.note
+    )
+    return request.filed()
 
 
 def _close(state: State, command: CloseRequest, index: int) -> Changes:
     """Close a request. An approval applies the change in the same entry, in its author's name."""
-    planned, now = state.scheduled.get(command.number), command.note.changed_at
-    if planned is None or not planned.is_request or planned.apply_at <= now:
+    row = state.scheduled.get(command.number)
+    now = command.note.changed_at
+    if row is None or not row.is_request or row.apply_at <= now:
         return Changes(Answer(index, (NOT_PENDING,)))
-    request = ChangeRequest.of(planned)
+    request = ChangeRequest.of(row)
     if command.status != RequestStatus.APPROVED:
         return request.closed(command.status, command.note, index)
     if conflicts := _conflicts(state, command.expected):
@@ -285,15 +329,15 @@ def _close(state: State, command: CloseRequest, index: int) -> Changes:
         and requested.apply_at <= now
     ):
         requested = replace(requested, apply_at=None)
-    made = _TRANSITIONS[type(requested)](state, requested, index)
-    if made.answer.conflicts:
-        return made
+    changes = _TRANSITIONS[type(requested)](state, requested, index)
+    if changes.answer.conflicts:
+        return changes
     closed = request.closed(RequestStatus.APPROVED, command.note, index, note)
-    scheduled = {**made.scheduled, **closed.scheduled}
-    return replace(made, records=made.records + closed.records, scheduled=scheduled)
+    scheduled = {**changes.scheduled, **closed.scheduled}
+    return replace(changes, records=changes.records + closed.records, scheduled=scheduled)
 
 
-def _note_machine(state: State, command: MachineCommand, index: int) -> Changes:
+def _record_machine(state: State, command: MachineCommand, index: int) -> Changes:
     """Record that the project's state machine is in use; it applies the command itself."""
     used = state.used_machines
     if command.machine in used:
@@ -302,13 +346,19 @@ def _note_machine(state: State, command: MachineCommand, index: int) -> Changes:
     return Changes(Answer(index), {MACHINES: Value(text, index)})
 
 
-def _note_skip(state: State, command: SkipCommand, index: int) -> Changes:
+def _record_skip(state: State, command: SkipCommand, index: int) -> Changes:
     """Record who skipped a command, and why. The skip itself happened at that command's index."""
-    value, note = state.values.get(SKIPPED), command.note
+    value = state.values.get(SKIPPED)
     skips = json.loads(value.text) if value else []
     skips.append(
-        {"index": command.index, "machine": command.machine, "command": command.text}
-        | {"skipped_at": note.changed_at, "user": note.user, "comment": note.comment}
+        {
+            "index": command.index,
+            "machine": command.machine,
+            "command": command.text,
+            "skipped_at": command.note.changed_at,
+            "user": command.note.user,
+            "comment": command.note.comment,
+        }
     )
     return Changes(Answer(index), {SKIPPED: Value(json.dumps(skips[-KEPT_SKIPS:]), index)})
 
@@ -338,6 +388,6 @@ _TRANSITIONS: dict[type[AnyCommand], Callable[[State, Any, int], Changes]] = {
     Rewrite: _rewrite,
     FileRequest: _file,
     CloseRequest: _close,
-    MachineCommand: _note_machine,
-    SkipCommand: _note_skip,
+    MachineCommand: _record_machine,
+    SkipCommand: _record_skip,
 }

@@ -7,7 +7,7 @@ be the string "over 65".
 from __future__ import annotations
 
 import difflib
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
 from itertools import chain, islice
@@ -55,24 +55,25 @@ class Attribute:
 
 def attributes() -> list[Attribute]:
     """The built-in attributes, then the project's own."""
-    built_in = [attribute for attribute in LABELS if attribute != NODE or is_node_built_in()]
+    built_in = [name for name in LABELS if name != NODE or is_node_built_in()]
     own = (attribute_names() or frozenset(ATTRIBUTES)).difference(built_in)
-    for_texts = tuple(
+    text_operators = tuple(
         operator for operator in COMPARISONS if NEGATIONS.get(operator, operator) in TEXTS
     )
-    return [
-        *(
-            Attribute(
-                name,
-                str(LABELS[name]),
-                ("", "not") if name in FLAGS else for_texts,
-                _choices(name),
-                name == NODE,
-            )
-            for name in built_in
-        ),
-        *(Attribute(name, name, tuple(COMPARISONS), can_share=True) for name in sorted(own)),
-    ]
+    available = []
+    for name in built_in:
+        attribute = Attribute(
+            name,
+            label=str(LABELS[name]),
+            operators=("", "not") if name in FLAGS else text_operators,
+            choices=_choices(name),
+            can_share=name == NODE,
+        )
+        available.append(attribute)
+    for name in sorted(own):
+        attribute = Attribute(name, label=name, operators=tuple(COMPARISONS), can_share=True)
+        available.append(attribute)
+    return available
 
 
 def _choices(name: str) -> dict[str, str]:
@@ -98,21 +99,29 @@ def warnings_about(value: Any, reader: Any = None) -> list[str]:
     if not isinstance(value, Conditional):
         return []
     try:
-        clauses = dict.fromkeys(clause for rule in value.rules for clause in rule[1].comparisons)
-        known = {
-            name: _choices(name) for name in {clause.attribute for clause in clauses} - {"user"}
-        }
-        names = [
-            name for clause in clauses if clause.attribute == "user" for name in clause.operands
-        ]
-        if names and (reader is None or permissions.sees_users(reader)):
-            spellings = (form for name in names for form in (name, name.lower(), name.title()))
-            known["user"] = users_among(spellings)
+        clauses = dict.fromkeys(
+            clause for _text, condition, _value in value.rules for clause in condition.comparisons
+        )
+        known = _known_values(clauses, reader)
         about_types = list(type_warnings(clauses))
     except (SchemaError, DatabaseError):  # the write itself reports these
         return []
-    about_operands = (text for clause in clauses for text in _warnings(clause, known))
+    about_operands = (text for clause in clauses for text in _operand_warnings(clause, known))
     return list(islice(chain(about_operands, about_types), MAX_WARNINGS))
+
+
+def _known_values(clauses: Collection[Clause], reader: Any) -> dict[str, dict[str, str]]:
+    """Map the attributes in `clauses` to their known values. Only named users are looked up."""
+    tested = {clause.attribute for clause in clauses}
+    known = {name: _choices(name) for name in tested - {"user"}}
+    usernames: list[str] = []
+    for clause in clauses:
+        if clause.attribute == "user":
+            usernames += clause.operands
+    if usernames and (reader is None or permissions.sees_users(reader)):
+        spellings = (form for name in usernames for form in (name, name.lower(), name.title()))
+        known["user"] = users_among(spellings)
+    return known
 
 
 def warnings_about_steps(steps: Iterable[tuple[str, str]], reader: Any = None) -> list[str]:
@@ -122,43 +131,45 @@ def warnings_about_steps(steps: Iterable[tuple[str, str]], reader: Any = None) -
 
 def users_among(names: Iterable[str]) -> dict[str, str]:
     """The names in `names` that belong to an existing user, each mapped to itself."""
-    users: Any = get_user_model()
-    asked = sorted(set(names))
-    stored = users._default_manager.values_list(users.USERNAME_FIELD, flat=True)  # noqa: SLF001
-    found: list[Any] = []
-    for at in range(0, len(asked), _USERS_PER_QUERY):
+    user_model: Any = get_user_model()
+    username_field = user_model.USERNAME_FIELD
+    wanted = sorted(set(names))
+    usernames = user_model._default_manager.values_list(username_field, flat=True)  # noqa: SLF001
+    existing: list[Any] = []
+    for start in range(0, len(wanted), _USERS_PER_QUERY):
+        batch = wanted[start : start + _USERS_PER_QUERY]
         with suppress(ValidationError, ValueError):  # the username field is not a text field
-            found += stored.filter(
-                **{f"{users.USERNAME_FIELD}__in": asked[at : at + _USERS_PER_QUERY]}
-            )
-    return {str(value): str(value) for value in found}
+            existing += usernames.filter(**{f"{username_field}__in": batch})
+    return {str(username): str(username) for username in existing}
 
 
-def _warnings(clause: Clause, known: Mapping[str, Mapping[str, str]]) -> Iterator[str]:
+def _operand_warnings(clause: Clause, known: Mapping[str, Mapping[str, str]]) -> Iterator[str]:
     choices = known.get(clause.attribute, {})
     is_listed = bool(choices) or (clause.attribute in EXACT and clause.attribute in known)
     for operand in clause.operands:
-        facts = {"condition": clause, "text": operand}
         if clause.operator in ORDERS:
             try:
                 with suppress(ValueError):  # a date or a version
                     parse_decimal(operand)
             except ValidationError as error:
                 yield from error.messages
-        elif _is_among(clause.attribute, operand, choices):
             continue
-        elif (meant := meant_by(clause, operand)) or is_pattern(operand):
+        if _is_among(clause.attribute, operand, choices):
+            continue
+        meant = meant_by(clause, operand)
+        if meant or is_pattern(operand):
             forms = _(
                 "There are no patterns or ranges. Use “starts with”, “ends with”, “contains”, “at "
                 "least” and “at most”, or a network like 10.0.0.0/8."
             )
-            text = _("“%(condition)s” compares with the text “%(text)s”.") % facts
-            yield text + (_hint(meant) or f" {forms}")
+            text = _("“%(condition)s” compares with the text “%(text)s”.")
+            advice = _hint(meant) or f" {forms}"
+            yield text % {"condition": clause, "text": operand} + advice
             return
-        elif is_listed and clause.operator in EQUALITIES:
+        if is_listed and clause.operator in EQUALITIES:
             text = _("“%(text)s” is not a known %(attribute)s on this node.")
-            near = _nearest(clause.attribute, operand, choices)
-            yield text % {"text": operand, "attribute": clause.attribute} + _hint(near)
+            closest = _closest_choice(clause.attribute, operand, choices)
+            yield text % {"text": operand, "attribute": clause.attribute} + _hint(closest)
 
 
 def _hint(meant: str) -> str:
@@ -175,12 +186,14 @@ def _is_among(attribute: str, operand: str, choices: Mapping[str, str]) -> bool:
     return operand.casefold() in codes
 
 
-def _nearest(attribute: str, operand: str, choices: Mapping[str, str]) -> str:
+def _closest_choice(attribute: str, operand: str, choices: Mapping[str, str]) -> str:
     spellings = {
         spelling.casefold(): key for key, label in choices.items() for spelling in (label, key)
     }
-    for code in choices if attribute == "language" else ():
-        info = LANG_INFO.get(code, {})
-        spellings |= {str(info.get(key, code)).casefold(): code for key in ("name", "name_local")}
-    found = difflib.get_close_matches(operand.casefold(), spellings, n=1)
-    return spellings[found[0]] if found else ""
+    if attribute == "language":
+        for code in choices:
+            info = LANG_INFO.get(code, {})
+            for key in ("name", "name_local"):
+                spellings[str(info.get(key, code)).casefold()] = code
+    matches = difflib.get_close_matches(operand.casefold(), spellings, n=1)
+    return spellings[matches[0]] if matches else ""

@@ -44,8 +44,11 @@ def account_note(user: object) -> Note:
 
 def is_author(user: object, request: ChangeRequest) -> bool:
     """Whether this user filed the request. Case is ignored: "Ada" may be "ada" on another node."""
-    names = username_of(user), request.note.user
-    if len({unicodedata.normalize("NFKC", name).strip().casefold() for name in names}) == 1:
+    if _normalize(username_of(user)) == _normalize(request.note.user):
         return True
     account = request.command.note
     return bool(account.user) and account == account_note(user)
+
+
+def _normalize(username: str) -> str:
+    return unicodedata.normalize("NFKC", username).strip().casefold()

@@ -35,11 +35,11 @@ from .consequences import (
     Effects,
     cancellation_in_words,
     if_muted,
-    of_timeline,
+    timeline_consequence,
 )
 from .differences import Difference
 from .rule_warnings import item_warnings, redundancy_warnings, rules_matter
-from .trial import Present, Trial, tried
+from .trial import Present, Trial, run_trial
 
 _rollout_requirement: Callable[[Rollout, str], str] = hook("rollout_requirement")
 _unwatched_steps: Callable[[Rollout, str], list[str]] = hook("unwatched_steps")
@@ -61,35 +61,37 @@ def effects_of(
     a user does not exist is given only if `reader` may see users, or is None.
     """
     names = dict.fromkeys((*command.values, *command.reset, *command.switch))
-    changes = [_Change(command, tried(command, name, present), wording) for name in names]
+    changes = [_Change(command, run_trial(command, name, present), wording) for name in names]
     was_temporary: Collection[str] = ()
     permanent = {name: text for name, text in command.values.items() if name not in command.resumes}
     if permanent and not (command.expires_at or command.nests):
         was_temporary = were_temporary(permanent, present.temporary_changes)
-    found = [
-        Consequence(ConsequenceKind.CANCELS, change.name, _replaced(plan, wording))
-        for change in changes
-        for plan in change.trial.without.plans
-        if plan.schedule_id in command.replaces
-    ]
+    consequences: list[Consequence] = []
+    for change in changes:
+        consequences += change.replacements()
     if command.makes_schedule:
-        found.append(_period(command, wording, holds=all(change.holds for change in changes)))
+        holds = all(change.holds for change in changes)
+        consequences.append(_period_consequence(command, wording, holds=holds))
     for change in sorted(changes, key=lambda change: change.name):
         name = change.name
-        found += change.of_rollout()
-        found += change.of_visitors(keeps_conditions=name in kept_conditions)
-        found += change.doubts(reader) if name in typed_conditions else ()
-        found += change.what_follows()
-        about_others = chain(change.cut_short(), change.dropped_end(), change.overwritten())
-        found += islice(about_others, 1)  # all three describe the same overlap
+        consequences += change.rollout_consequences()
+        consequences += change.visitor_warnings(keeps_conditions=name in kept_conditions)
+        if name in typed_conditions:
+            consequences += change.condition_warnings(reader)
+        consequences += change.next_value()
+        overlap_warnings = chain(change.cut_short(), change.dropped_end(), change.overwritten())
+        consequences += islice(overlap_warnings, 1)  # all three describe the same overlap
         if name in was_temporary and not any(change.dropped_end()):
-            found += change.was_temporary()
-        found += change.ends_hidden_rollout()
-        found += change.scheduled_already()
-        if change.trial.timeline.plans or change.trial.without.plans:
-            found.append(of_timeline(change.trial.timeline, wording, command.apply_at))
-    differences = [Difference(one.name, one.replaced.text, one.after.text) for one in changes]
-    return Effects(differences, found + if_muted(present))
+            consequences += change.was_temporary()
+        consequences += change.ends_hidden_rollout()
+        consequences += change.scheduled_already()
+        timeline = change.trial.timeline
+        if timeline.plans or change.trial.without.plans:
+            consequences.append(timeline_consequence(timeline, wording, command.apply_at))
+    differences = [
+        Difference(change.name, change.replaced.text, change.after.text) for change in changes
+    ]
+    return Effects(differences, consequences + if_muted(present))
 
 
 def effects_of_cancelling(
@@ -100,35 +102,48 @@ def effects_of_cancelling(
     The differences are those that the scheduled change would have made. Cancelling the end of a
     temporary value changes no value.
     """
-    found: list[Consequence] = []
-    differences, is_end = [], False
+    consequences: list[Consequence] = []
+    differences = []
+    is_end = False
     for name, text in sorted(texts.items()):
-        trial = tried(CancelSchedule("", schedule_id), name, present)
-        running = (plan for plan in trial.without.plans if plan.start is None)
-        kept = next((plan.state.text for plan in running if plan.schedule_id == schedule_id), None)
-        is_end = kept is not None
-        before = {span.schedule_id: old.state for old, span in pairwise(trial.without.changes)}
-        old = before.get(schedule_id, trial.before)
-        differences.append(Difference(name, kept or old.text, kept or text))
+        trial = run_trial(CancelSchedule("", schedule_id), name, present)
+        cancelled = _find_span(trial.without, schedule_id)
+        start = cancelled.start if cancelled else None
+        # A value without a start is running, so cancelling its end keeps it.
+        kept_text = cancelled.state.text if cancelled and start is None else None
+        is_end = kept_text is not None
+        states_before = {
+            span.schedule_id: previous.state for previous, span in pairwise(trial.without.changes)
+        }
+        old = states_before.get(schedule_id, trial.before)
+        differences.append(Difference(name, kept_text or old.text, kept_text or text))
         if is_end:
             change = _Change(Command(""), trial, wording)
-            found += islice(chain(change.not_resumed(schedule_id), change.dropped_end()), 1)
-            found += change.ends_hidden_rollout()
-        cancelled = next((it for it in trial.without.plans if it.schedule_id == schedule_id), None)
-        start = cancelled.start if cancelled else None
+            overlap_warnings = chain(change.not_resumed(schedule_id), change.dropped_end())
+            consequences += islice(overlap_warnings, 1)
+            consequences += change.ends_hidden_rollout()
         if cancelled and start:
-            found += _still_scheduled(cancelled, trial.timeline, wording)
-        found.append(of_timeline(trial.timeline, wording, start))
-    whole = Consequence(ConsequenceKind.CANCELS, "", cancellation_in_words(keeps=is_end))
-    return Effects(differences, [whole, *found, *if_muted(present)])
+            consequences += _still_scheduled(cancelled, trial.timeline, wording)
+        consequences.append(timeline_consequence(trial.timeline, wording, start))
+    summary = Consequence(ConsequenceKind.CANCELS, "", cancellation_in_words(keeps=is_end))
+    return Effects(differences, [summary, *consequences, *if_muted(present)])
+
+
+def _find_span(timeline: Timeline, schedule_id: int) -> Span | None:
+    """The span of the scheduled change, or of the running temporary value, with this id."""
+    for span in timeline.plans:
+        if span.schedule_id == schedule_id:
+            return span
+    return None
 
 
 def _still_scheduled(cancelled: Span, timeline: Timeline, wording: Wording) -> list[Consequence]:
     """A warning if another scheduled change sets the cancelled value at the same time."""
-    if not any(
-        plan.start == cancelled.start and plan.state.has_value_of(cancelled.state)
-        for plan in timeline.plans
-    ):
+    has_duplicate = any(
+        span.start == cancelled.start and span.state.has_value_of(cancelled.state)
+        for span in timeline.plans
+    )
+    if not has_duplicate:
         return []
     text = _("Another scheduled change still sets %(name)s to %(value)s (%(at)s).") % {
         "name": wording.name(timeline.name),
@@ -138,13 +153,7 @@ def _still_scheduled(cancelled: Span, timeline: Timeline, wording: Wording) -> l
     return [Consequence(ConsequenceKind.STILL_SCHEDULED, timeline.name, text)]
 
 
-def _replaced(plan: Span, wording: Wording) -> str:
-    facts = {"name": wording.name(plan.state.name), "value": wording.quoted(plan.state)}
-    text = _("Replaces the plan that gives %(name)s the value %(value)s.") % facts
-    return f"{text} {asked_period_in_words(plan.start, plan.until, wording)}"
-
-
-def _period(command: Command, wording: Wording, *, holds: bool) -> Consequence:
+def _period_consequence(command: Command, wording: Wording, *, holds: bool) -> Consequence:
     start, end = command.apply_at, command.expires_at
     if not holds:
         return Consequence(
@@ -178,11 +187,11 @@ class _Change:
     @property
     def replaced(self) -> SettingState:
         """The old value to show the author. When a scheduled change is edited, its value."""
-        plans = self.trial.without.plans if self.command.apply_at else ()
-        edited = (
-            plan for plan in plans if plan.start and plan.schedule_id in self.command.replaces
-        )
-        return next((plan.state for plan in edited), self.before)
+        if self.command.apply_at:
+            for span in self.trial.without.plans:
+                if span.start and span.schedule_id in self.command.replaces:
+                    return span.state
+        return self.before
 
     @property
     def after(self) -> SettingState:
@@ -201,9 +210,10 @@ class _Change:
     def _consequence(self, kind: ConsequenceKind, text: str, **facts: object) -> Consequence:
         return Consequence(kind, self.name, text % {"name": self.wording.name(self.name), **facts})
 
-    def _at(self, kind: ConsequenceKind, text: str, span: Span) -> Consequence:
+    def _span_consequence(self, kind: ConsequenceKind, text: str, span: Span) -> Consequence:
         in_words = self.wording.served if span.state.rollout else self.wording.quoted
-        value, at = in_words(span.state), self.wording.time(span.start or 0)
+        value = in_words(span.state)
+        at = self.wording.time(span.start or 0)
         consequence = self._consequence(kind, text, value=value, at=at)
         return replace(
             consequence,
@@ -211,14 +221,25 @@ class _Change:
             then=None if kind is ConsequenceKind.END_DROPPED else span.state,
         )
 
-    def of_rollout(self) -> Iterator[Consequence]:
+    def replacements(self) -> Iterator[Consequence]:
+        """Report the scheduled changes and the temporary values that the change replaces."""
+        wording = self.wording
+        for span in self.trial.without.plans:
+            if span.schedule_id in self.command.replaces:
+                facts = {"name": wording.name(span.state.name), "value": wording.quoted(span.state)}
+                text = _("Replaces the plan that gives %(name)s the value %(value)s.") % facts
+                period = asked_period_in_words(span.start, span.until, wording)
+                yield Consequence(ConsequenceKind.CANCELS, self.name, f"{text} {period}")
+
+    def rollout_consequences(self) -> Iterator[Consequence]:
+        """Report a roll-out that the change starts, alters, interrupts or ends."""
         old, new = self.before.rollout, self.after.rollout
         if new and self.after.is_off:
             yield self._consequence(
                 ConsequenceKind.HIDDEN, _("The roll-out of %(name)s waits until it is resumed.")
             )
         elif new and (new != old or self.before.is_off):
-            yield from self._steps(new)
+            yield from self._describe_steps(new)
         if new or not old:
             return
         if self.trial.own.until:
@@ -232,12 +253,11 @@ class _Change:
             yield self._ends_rollout()
 
     def _ends_rollout(self) -> Consequence:
-        text = _("This change ends the roll-out of %s, and its guard.") % self.wording.name(
-            self.name
-        )
+        name = self.wording.name(self.name)
+        text = _("This change ends the roll-out of %s, and its guard.") % name
         return Consequence(ConsequenceKind.ROLLOUT_ENDED, self.name, text)
 
-    def _steps(self, rollout: Rollout) -> Iterator[Consequence]:
+    def _describe_steps(self, rollout: Rollout) -> Iterator[Consequence]:
         final = state_in(self.name, rollout.value)
         if rollout.is_paused:
             text = _(
@@ -247,18 +267,19 @@ class _Change:
             text = _("The roll-out of %(name)s: %(steps)s. Then everybody gets %(value)s.")
         if any(repr(value) != repr(final.value) for _condition, value in self.after.cases):
             text += " " + _("Conditions that give other values stay, and come first.")
-        to_come = rollout.steps[rollout.step :]
+        remaining_steps = rollout.steps[rollout.step :]
         listed = (
-            f"{phrase(parse_condition(step.condition))} ({step.duration})" for step in to_come
+            f"{phrase(parse_condition(step.condition))} ({step.duration})"
+            for step in remaining_steps
         )
         facts = {"steps": ", ".join(listed), "value": self.wording.quoted(final)}
         consequence = self._consequence(ConsequenceKind.ROLLOUT, text, **facts)
-        needs = _rollout_requirement(rollout, self.after.value_text or "")
-        yield replace(consequence, text=f"{consequence.text} {needs}".strip(), then=final)
+        requirement = _rollout_requirement(rollout, self.after.value_text or "")
+        yield replace(consequence, text=f"{consequence.text} {requirement}".strip(), then=final)
         for gap in _unwatched_steps(rollout, self.after.value_text or ""):
             yield Consequence(ConsequenceKind.UNGUARDED, self.name, gap)
 
-    def of_visitors(self, *, keeps_conditions: bool) -> Iterator[Consequence]:
+    def visitor_warnings(self, *, keeps_conditions: bool) -> Iterator[Consequence]:
         """Warn about the new value's rules and items, and about visitors who won't get it."""
         if not self.sets_value or (self.after.rollout and not self.after.is_off):
             return
@@ -273,10 +294,12 @@ class _Change:
             )
             yield self._consequence(ConsequenceKind.DOUBTFUL_CONDITION, text)
         keeps_conditions = keeps_conditions and rules_matter(self.after.conditional)
-        if self.after.is_off and self.name not in self.command.switch:
+        if self.name in self.command.switch:
+            return
+        if self.after.is_off:
             text = _("%(name)s stays switched off for everybody until it is resumed.")
             yield self._consequence(ConsequenceKind.HIDDEN, text)
-        elif keeps_conditions and self.name not in self.command.switch:
+        elif keeps_conditions:
             text = _("%(name)s keeps its conditions, so some visitors get another value.")
             if self.after.value is not True:
                 text += " " + _("To stop that, switch it off for everybody.")
@@ -288,34 +311,37 @@ class _Change:
         is_plain_value = self.name in self.command.values and not self.after.conditional
         return had_rules and is_plain_value and self.before.problem is not None
 
-    def doubts(self, reader: Any) -> Iterator[Consequence]:
+    def condition_warnings(self, reader: Any) -> Iterator[Consequence]:
         """Warnings about likely mistakes in the conditions, or in the steps of a roll-out."""
         if rollout := self.after.rollout:
             steps = [(step.condition, step.duration) for step in rollout.steps[rollout.step :]]
-            found = warnings_about_steps(steps, reader)
+            warnings = warnings_about_steps(steps, reader)
         else:
-            found = warnings_about(self.after.conditional, reader)
-        for doubt in found:
-            yield Consequence(ConsequenceKind.DOUBTFUL_CONDITION, self.name, doubt)
+            warnings = warnings_about(self.after.conditional, reader)
+        for warning in warnings:
+            yield Consequence(ConsequenceKind.DOUBTFUL_CONDITION, self.name, warning)
 
-    def what_follows(self) -> Iterator[Consequence]:
+    def next_value(self) -> Iterator[Consequence]:
         """Report the value that is restored next, or a scheduled value hidden by a switch-off."""
-        span = next(iter(self.trial.timeline.after(self.trial.own)), None)
-        if span is None:
+        later = self.trial.timeline.after(self.trial.own)
+        if not later:
             return
+        span = later[0]
         if not span.is_return and self.after.is_off:
             text = _(
                 "A scheduled change sets %(name)s to %(value)s (%(at)s). Visitors get that only "
                 "once it is resumed."
             )
-            yield self._at(ConsequenceKind.HIDDEN, text, span)
+            yield self._span_consequence(ConsequenceKind.HIDDEN, text, span)
         elif span.is_return and not self.command.expires_at:
             text = _("%(name)s is temporary, and goes back to %(value)s (%(at)s).")
-            yield self._at(ConsequenceKind.RETURNS, text, span)
+            yield self._span_consequence(ConsequenceKind.RETURNS, text, span)
         elif span.is_return:
-            text = _("Then %(name)s goes back to %(value)s.")
-            text = _("Then back to %(value)s.") if len(self.command.values) == 1 else text
-            yield self._at(ConsequenceKind.RETURNS, text, span)
+            if len(self.command.values) == 1:
+                text = _("Then back to %(value)s.")
+            else:
+                text = _("Then %(name)s goes back to %(value)s.")
+            yield self._span_consequence(ConsequenceKind.RETURNS, text, span)
 
     def overwritten(self) -> Iterator[Consequence]:
         """Warn of scheduled changes that will replace the new value.
@@ -323,20 +349,28 @@ class _Change:
         A temporary value that only interrupts a permanent one does not count, unless it interrupts
         a roll-out.
         """
-        own, rollout = self.trial.own, self.after.rollout
-        later = [] if self.after.is_off else self.trial.timeline.after(own)
-        for span in (span for span in later if span.schedule_id):
+        own = self.trial.own
+        rollout = self.after.rollout
+        if self.after.is_off:
+            return
+        later = self.trial.timeline.after(own)
+        for span in later:
+            if not span.schedule_id:
+                continue
             text = _("Another scheduled change sets %(name)s to %(value)s (%(at)s).")
-            is_replaced = not span.until
             if own.until:
                 is_replaced = not span.interrupts and (span.start or 0) < own.until
-            elif rollout and is_replaced:
-                text += " " + _("That ends the roll-out, if it is still under way.")
-            elif rollout and later[-1].state.rollout:
-                text += " " + _("That interrupts the roll-out, which goes on afterwards.")
+            elif not span.until:
                 is_replaced = True
+                if rollout:
+                    text += " " + _("That ends the roll-out, if it is still under way.")
+            elif rollout and later[-1].state.rollout:
+                is_replaced = True
+                text += " " + _("That interrupts the roll-out, which goes on afterwards.")
+            else:
+                is_replaced = False
             if is_replaced:
-                yield self._at(ConsequenceKind.OVERWRITTEN, text, span)
+                yield self._span_consequence(ConsequenceKind.OVERWRITTEN, text, span)
 
     @property
     def _dropped_ends(self) -> list[Span]:
@@ -344,18 +378,20 @@ class _Change:
         if self.command.expires_at or self.name in self.command.resumes:
             return []
         remaining = {span.start for span in self.trial.timeline.changes if span.is_return}
-        return [
-            end
-            for sale, end in pairwise(self.trial.without.changes)
-            if end.is_return and end.start not in remaining and end.start != self.trial.own.start
-            if sale.state.value_text != end.state.value_text
-        ]
+        dropped = []
+        for temporary, end in pairwise(self.trial.without.changes):
+            if not end.is_return or end.start in remaining or end.start == self.trial.own.start:
+                continue
+            if temporary.state.value_text != end.state.value_text:
+                dropped.append(end)
+        return dropped
 
     def dropped_end(self) -> Iterator[Consequence]:
-        for end in self._dropped_ends[-1:]:
-            if not end.state.has_value_of(self.after):
-                text = _("%(name)s no longer goes back to %(value)s (%(at)s).")
-                yield self._at(ConsequenceKind.END_DROPPED, text, end)
+        """Warn if the setting no longer returns to the value that it would have had in the end."""
+        ends = self._dropped_ends
+        if ends and not ends[-1].state.has_value_of(self.after):
+            text = _("%(name)s no longer goes back to %(value)s (%(at)s).")
+            yield self._span_consequence(ConsequenceKind.END_DROPPED, text, ends[-1])
 
     def ends_hidden_rollout(self) -> Iterator[Consequence]:
         """Warn if a roll-out that a temporary value has interrupted will no longer continue."""
@@ -366,10 +402,14 @@ class _Change:
 
     def cut_short(self) -> Iterator[Consequence]:
         """Warn if the change shortens the requested period of a value, including its own value."""
-        if not (self.sets_value and (clashes := [*self.trial.clashes(self.command.replaces)])):
+        if not self.sets_value:
+            return
+        clashes = list(self.trial.clashes(self.command.replaces))
+        if not clashes:
             return
         text = gaps_in_words(clashes[0].plan, clashes[0].gaps, self.wording)
-        if more := len(clashes[1:]):
+        more = len(clashes) - 1
+        if more:
             others = ngettext(
                 "%d other plan loses time too.", "%d other plans lose time too.", more
             )
@@ -381,22 +421,23 @@ class _Change:
         times = self.command.apply_at, self.command.expires_at
         if self.command.apply_at is None or self.after.rollout:
             return
-        same_times = [
-            plan
-            for plan in self.trial.without.plans
-            if (plan.start, plan.until) == times and plan.schedule_id not in self.command.replaces
-        ]
-        # Of two changes with the same times, the later one wins.
-        is_copy = same_times and same_times[-1].state.has_value_of(self.after)
-        if is_copy and self.trial.timeline.has_spans_of(self.trial.without):
+        rival = None
+        for span in self.trial.without.plans:
+            if (span.start, span.until) == times and span.schedule_id not in self.command.replaces:
+                rival = span  # of two changes with the same times, the later one wins
+        if rival is None or not rival.state.has_value_of(self.after):
+            return
+        if self.trial.timeline.has_spans_of(self.trial.without):
             text = _("The same change of %(name)s is scheduled already.")
             yield self._consequence(ConsequenceKind.STILL_SCHEDULED, text)
 
     def not_resumed(self, kept_id: int) -> Iterator[Consequence]:
         """Warn of interrupted values that won't continue because another becomes permanent."""
-        for plan in self.trial.without.waiting:
-            if plan.schedule_id != kept_id and (gaps := self.trial.timeline.gaps(plan)):
-                text = gaps_in_words(plan, gaps, self.wording)
+        for interrupted in self.trial.without.waiting:
+            if interrupted.schedule_id == kept_id:
+                continue
+            if gaps := self.trial.timeline.gaps(interrupted):
+                text = gaps_in_words(interrupted, gaps, self.wording)
                 yield Consequence(ConsequenceKind.CUT_SHORT, self.name, text)
 
     def was_temporary(self) -> Iterator[Consequence]:

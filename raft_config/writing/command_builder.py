@@ -92,8 +92,8 @@ def changeable_setting(name: str) -> Setting:
 
 def involves_conditions(values: Mapping[str, Any], reset: Sequence[str]) -> bool:
     """False if neither the new nor the stored values have conditions, so none need be loaded."""
-    is_given = any(isinstance(value, Conditional) for value in values.values())
-    return is_given or may_have_conditions([*values, *reset], get_node().storage.recent)
+    has_new_conditions = any(isinstance(value, Conditional) for value in values.values())
+    return has_new_conditions or may_have_conditions([*values, *reset], get_node().storage.recent)
 
 
 def _kept_conditions(loaded: Loaded, name: str, starts_at: float | None) -> Conditional | None:
@@ -105,10 +105,14 @@ def _kept_conditions(loaded: Loaded, name: str, starts_at: float | None) -> Cond
     if starts_at is None or name not in declared():
         return loaded.conditions_of(name)
     state = current_states([name], loaded.stored)[name]
-    found = next((value for value, end in state.running if end.at > starts_at), state.lasting)
-    if found.conditional and (rollout := state.lasting.rollout):
-        return state_in(name, rollout.before).conditional
-    return found.conditional
+    at_start = state.lasting
+    for temporary, end in state.running:
+        if end.at > starts_at:
+            at_start = temporary
+            break
+    if at_start.conditional and state.lasting.rollout:
+        return state_in(name, state.lasting.rollout.before).conditional
+    return at_start.conditional
 
 
 def with_conditions(
@@ -121,14 +125,18 @@ def with_conditions(
     condition on an unknown attribute.
     """
     check_attributes(values)
-    found, kept, loaded = dict(values), {}, latest()
+    loaded = latest()
+    complete = dict(values)
+    kept_indexes = {}
     for name, value in values.items():
-        present = _kept_conditions(loaded, name, starts_at)
-        if present and not isinstance(value, Conditional):
-            found[name], kept[name] = replace(present, value=value), loaded.index_of(name)
-        if isinstance(found[name], Conditional) and name in declared():
-            found[name] = replace(found[name], salt=_salt(name, found[name], loaded))
-    return found, kept
+        conditions = _kept_conditions(loaded, name, starts_at)
+        if conditions and not isinstance(value, Conditional):
+            complete[name] = replace(conditions, value=value)
+            kept_indexes[name] = loaded.index_of(name)
+        if isinstance(complete[name], Conditional) and name in declared():
+            salt = _salt(name, complete[name], loaded)
+            complete[name] = replace(complete[name], salt=salt)
+    return complete, kept_indexes
 
 
 def _salt(name: str, value: Conditional, loaded: Loaded) -> str:
@@ -141,8 +149,8 @@ def _salt(name: str, value: Conditional, loaded: Loaded) -> str:
         # upgrade.
         if has_new_forms(value):
             return salt
-        is_usual = salt == declared_salt(name)
-        if is_usual and not (value.has_shares and get_node().all_speak(REWRITE_VERSION)):
+        is_default_salt = salt == declared_salt(name)
+        if is_default_salt and not (value.has_shares and get_node().all_speak(REWRITE_VERSION)):
             return ""
     return salt
 
@@ -159,10 +167,16 @@ def _require_same_meaning(values: Mapping[str, Any]) -> None:
 
 
 def _newest_clauses(value: Any) -> set[Clause]:
-    with suppress(SchemaError):  # the value was written by a later release
-        rules = value.rules if isinstance(value, Conditional) else ()
-        return {clause for rule in rules for clause in rule[1].comparisons if clause.is_newest}
-    return set()
+    """The comparisons in `value` that need COMPARISONS_VERSION."""
+    if not isinstance(value, Conditional):
+        return set()
+    try:
+        clauses = [
+            clause for _text, condition, _value in value.rules for clause in condition.comparisons
+        ]
+        return {clause for clause in clauses if clause.is_newest}
+    except SchemaError:  # the value was written by a later release
+        return set()
 
 
 def require_room(values: Mapping[str, Any]) -> None:
@@ -195,10 +209,11 @@ def encoded(
         raise InvalidCommandError(
             noop("Set and reset at once: %(names)s. Choose one."), names=", ".join(both)
         )
-    found = clean_each(values)
-    _require_same_meaning({name: value for name, (value, _text) in found.items()})
-    check_together({name: value for name, (value, _text) in found.items()}, reset, switch or {})
-    return {name: _sealed(name, settings[name], text) for name, (_value, text) in found.items()}
+    cleaned = clean_each(values)
+    clean_values = {name: value for name, (value, _text) in cleaned.items()}
+    _require_same_meaning(clean_values)
+    check_together(clean_values, reset, switch or {})
+    return {name: _sealed(name, settings[name], text) for name, (_value, text) in cleaned.items()}
 
 
 def check_together(
@@ -207,7 +222,8 @@ def check_together(
     """Raise ValidationError if the project's checks reject the values after this change."""
     off = latest().off if switch else {}
     resumed = {name: kept for name, kept in off.items() if switch.get(name) is False}
-    changed = {**resumed, **{name: declared()[name].default for name in reset}, **values}
+    defaults = {name: declared()[name].default for name in reset}
+    changed = {**resumed, **defaults, **values}
     if changed:  # an emergency stop sets no value, and no check may reject it
         clean_together(changed, _in_force, _rolled_out)
 
@@ -220,8 +236,11 @@ def _in_force() -> dict[str, Any]:
 def _rolled_out() -> dict[str, Any]:
     """The values that everybody will get once the running roll-outs are finished."""
     loaded = latest()
-    rollouts = {name: setting_state_of(name, loaded.stored).rollout for name in loaded.conditional}
-    return {name: state_in(name, change.value).value for name, change in rollouts.items() if change}
+    final_values = {}
+    for name in loaded.conditional:
+        if rollout := setting_state_of(name, loaded.stored).rollout:
+            final_values[name] = state_in(name, rollout.value).value
+    return final_values
 
 
 def _sealed(name: str, setting: Setting, text: str) -> str:
@@ -235,17 +254,17 @@ def _sealed(name: str, setting: Setting, text: str) -> str:
 
 def expectations(expected: Mapping[str, Any]) -> dict[str, int]:
     """The expected index of each setting, by the name it is stored under."""
-    found: dict[str, int] = {}
-    for name, given in expected.items():
+    indexes: dict[str, int] = {}
+    for name, raw_index in expected.items():
         # A value is stored under a former name until it is changed.
         stored_name = stored_name_of(name, latest().stored) if name in declared() else None
         try:  # a hidden form field gives the index as a string
-            index = int(given) if isinstance(given, str) else operator.index(given)
+            index = int(raw_index) if isinstance(raw_index, str) else operator.index(raw_index)
         except (TypeError, ValueError) as error:
             problem = noop("The expected index of %(name)s must be a whole number.")
             raise InvalidCommandError(problem, name=name) from error
-        found[stored_name or name] = index
-    return found
+        indexes[stored_name or name] = index
+    return indexes
 
 
 def with_former_names(replaced: Collection[str], reset: Sequence[str]) -> tuple[str, ...]:
@@ -269,8 +288,8 @@ def move_needed(
     names = {*names, *switched} & declared().keys()
     if not any(declared()[name].renamed_from for name in names):
         return None
-    found = scheduled_under_former_names(whole_schedule(get_config().database))
-    renamed = {name: former for name, former in found.items() if name in names}
+    scheduled = scheduled_under_former_names(whole_schedule(get_config().database))
+    renamed = {name: former for name, former in scheduled.items() if name in names}
     for name in names:
         former = declared()[name].renamed_from
         texts = [
@@ -300,18 +319,21 @@ def period(
 
     A retry may give times in the past, because it has to get the answer to its first attempt.
     """
-    starts_at, ends_at = _instant("apply_at", apply_at), _instant("expires_at", expires_at)
-    for name, instant in (("apply_at", starts_at), ("expires_at", ends_at)):
-        if instant is not None and instant <= (0 if is_retry else time.time()):
+    starts_at, ends_at = _timestamp("apply_at", apply_at), _timestamp("expires_at", expires_at)
+    for name, timestamp in (("apply_at", starts_at), ("expires_at", ends_at)):
+        if timestamp is None:
+            continue
+        earliest = 0 if is_retry else time.time()
+        if timestamp <= earliest:
             raise InvalidCommandError(noop("%(name)s must be in the future."), name=name)
-        if instant is not None and instant >= MAX_TIMESTAMP:
+        if timestamp >= MAX_TIMESTAMP:
             raise InvalidCommandError(noop("%(name)s must be before the year 9999."), name=name)
     if starts_at is not None and ends_at is not None and ends_at <= starts_at:
         raise InvalidCommandError(noop("expires_at must be later than apply_at."))
     return starts_at, ends_at
 
 
-def _instant(name: str, moment: object) -> float | None:
+def _timestamp(name: str, moment: object) -> float | None:
     if moment is None:
         return None
     # Without USE_TZ, every datetime of a project is naive, even timezone.now().

@@ -150,18 +150,20 @@ class DeclaredConfig(Reader):
         from ..live.meta import Meta  # noqa: PLC0415
         from ..node.node import get_node  # noqa: PLC0415
 
-        node, loaded = get_node(), latest()
+        node = get_node()
+        loaded = latest()
         try:
             node_id, state = loaded.refresher.query(lambda: (node.node_id, node.storage.load()))
         except (DatabaseFailure, TimeoutError):
-            node_id, state = node.config.node_id, None
+            node_id = node.config.node_id
+            state = None
         values_age = loaded.age_seconds
         if state is None:  # also before the first write or tick
             return Meta(node_id, loaded.version, None, None, values_age)
-        age = 0.0 if state.is_leader else None
+        contact_age = 0.0 if state.is_leader else None
         if isinstance(state.role, Follower) and state.role.heard_at is not None:
-            age = max(0.0, node.clock() - state.role.heard_at)
-        return Meta(node_id, state.last_applied, state.leader_id, age, values_age)
+            contact_age = max(0.0, node.clock() - state.role.heard_at)
+        return Meta(node_id, state.last_applied, state.leader_id, contact_age, values_age)
 
     if not TYPE_CHECKING:
 
@@ -171,8 +173,12 @@ class DeclaredConfig(Reader):
                 raise unknown_attribute(name)
             if is_called_by_mock():
                 _module("..live.assignments").patch(name, value)
-            elif not (is_under_test() and _module("..live.assignments").assign(name, value)):
-                self.update({name: value})
+                return
+            if is_under_test():
+                is_assigned = _module("..live.assignments").assign(name, value)
+                if is_assigned:
+                    return
+            self.update({name: value})
 
         def __delattr__(self, name: str) -> None:
             if name not in self:
@@ -252,8 +258,9 @@ def wait_until_applied(
         return  # the usual case of a linearizable read, which needs no query
     seconds = node.config.write_timeout_seconds if timeout_seconds is None else timeout_seconds
     begun_at = time.monotonic() if begun_at is None else begun_at
-    left = max(0.0, begun_at + seconds - time.monotonic())
-    if not (node.wait_until_applied(index, left) and shows(index)):
+    remaining_seconds = max(0.0, begun_at + seconds - time.monotonic())
+    is_applied = node.wait_until_applied(index, remaining_seconds)
+    if not (is_applied and shows(index)):
         raise StaleReadError(index, node.storage.version(), time.monotonic() - begun_at)
 
 

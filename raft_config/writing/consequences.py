@@ -71,7 +71,7 @@ class ConsequenceKind(StrEnum):
     """This node sends no notification of the change."""
 
 
-OF_OVERLAPS: Final = frozenset(
+OVERLAP_WARNINGS: Final = frozenset(
     {ConsequenceKind.CUT_SHORT, ConsequenceKind.END_DROPPED, ConsequenceKind.OVERWRITTEN}
 )
 """The warnings about overlaps with other changes. A setting gets at most one of them."""
@@ -111,9 +111,15 @@ class Consequence:
 
     def as_data(self) -> dict[str, Any]:
         """For the API, --json and webhooks."""
-        kind, name = self.kind.value, self.name or None
-        data = {"kind": kind, "name": name, "text": self.text, "is_warning": self.is_warning}
-        return {**data, "timeline": timeline_data(self.timeline)} if self.timeline else data
+        data: dict[str, Any] = {
+            "kind": self.kind.value,
+            "name": self.name or None,
+            "text": self.text,
+            "is_warning": self.is_warning,
+        }
+        if self.timeline:
+            data["timeline"] = timeline_data(self.timeline)
+        return data
 
 
 class Effects(NamedTuple):
@@ -126,11 +132,11 @@ class Effects(NamedTuple):
     @property
     def warnings(self) -> dict[str, str]:
         """The consequences that are warnings, joined into one string per setting."""
-        found: dict[str, list[str]] = {}
+        texts_by_name: dict[str, list[str]] = {}
         for consequence in self.consequences:
             if consequence.is_warning:
-                found.setdefault(consequence.name, []).append(consequence.text)
-        return {name: " ".join(texts) for name, texts in found.items()}
+                texts_by_name.setdefault(consequence.name, []).append(consequence.text)
+        return {name: " ".join(texts) for name, texts in texts_by_name.items()}
 
     def as_data(self) -> dict[str, Any]:
         """The consequences for an API response or --json output. Empty keys are left out."""
@@ -143,7 +149,8 @@ class Effects(NamedTuple):
 
 def if_muted(present: Present | None = None) -> list[Consequence]:
     """A warning that no notification is sent, if this node is muted."""
-    if not (present.is_muted if present else is_node_muted()):
+    is_muted = present.is_muted if present else is_node_muted()
+    if not is_muted:
         return []
     text = _(
         "This node is muted, so no notification is sent. `manage.py raft_config notify` says what "
@@ -152,9 +159,12 @@ def if_muted(present: Present | None = None) -> list[Consequence]:
     return [Consequence(ConsequenceKind.MUTED, "", text)]
 
 
-def if_approval_needed(names: Iterable[str], switch: Mapping[str, bool]) -> list[Consequence]:
+def approval_warnings(names: Iterable[str], switch: Mapping[str, bool]) -> list[Consequence]:
     """For a dry run: a warning that the change would become a request."""
-    if is_emergency() or not (waiting := names_that_wait(names, switch)):
+    if is_emergency():
+        return []
+    waiting = names_that_wait(names, switch)
+    if not waiting:
         return []
     text = _("A change of %s needs the approval of a second person.") % ", ".join(waiting)
     return [Consequence(ConsequenceKind.NEEDS_APPROVAL, "", text)]
@@ -166,7 +176,9 @@ def cancellation_in_words(*, keeps: bool) -> str:
     return _("Cancels a scheduled change: it will not set these values.")
 
 
-def of_timeline(timeline: Timeline, wording: Wording, focus: float | None = None) -> Consequence:
+def timeline_consequence(
+    timeline: Timeline, wording: Wording, focus: float | None = None
+) -> Consequence:
     """The consequence that shows a timeline.
 
     `focus` is the start time of the change. A long timeline is shortened to the part around it.

@@ -52,10 +52,10 @@ from ..storage.write_faults import advising_migrate, fault_of
 from ..transport import tracing
 from .command_builder import id_after_conflict, known_setting
 from .encryption_keys import require_known_keys
-from .gate import admitted
+from .gate import admit
 from .large_changes import parts_of, submit_in_parts
 from .leader_client import MIN_ATTEMPT_SECONDS, read_index_at_leader, store_at_leader
-from .repeated_requests import equal_request
+from .repeated_requests import find_equal_request
 
 logger = logging.getLogger("raft_config")
 
@@ -101,15 +101,15 @@ def submit(
 
     `summary` is put before the comment. It does not count as the reason that a request needs.
     """
-    sent = admitted(command, summary)
-    if not isinstance(sent, FileRequest):
-        return send(sent, timeout_seconds)
-    if equal_request(sent):
+    admitted = admit(command, summary)
+    if not isinstance(admitted, FileRequest):
+        return send(admitted, timeout_seconds)
+    if find_equal_request(admitted):
         catch_up(timeout_seconds)  # the equal request may have been answered on another node
-        if number := equal_request(sent):
+        if number := find_equal_request(admitted):
             raise AwaitingApprovalError(number, is_repeated=True)
     try:
-        number = send(sent, timeout_seconds).index
+        number = send(admitted, timeout_seconds).index
     except OutcomeUnknownError as error:
         raise OutcomeUnknownError(command.request_id) from error
     raise AwaitingApprovalError(number)
@@ -121,12 +121,10 @@ def send(command: AnyCommand, timeout_seconds: float | None = None) -> Answer:
     refuse_within_atomic(node)
     if isinstance(command, Command):
         require_known_keys(node, command.values.values())
+        if parts := parts_of(command, node.config.timing.max_command_bytes):
+            return submit_in_parts(command, parts, partial(send, timeout_seconds=timeout_seconds))
     elif isinstance(command, Rewrite | FileRequest):
         require_known_keys(node, filter(None, command.texts.values()))
-    if isinstance(command, Command) and (
-        parts := parts_of(command, node.config.timing.max_command_bytes)
-    ):
-        return submit_in_parts(command, parts, partial(send, timeout_seconds=timeout_seconds))
     watcher.listen()  # before the first change, so that listeners are called for it too
     with (
         advising_migrate(node.config.database),

@@ -18,7 +18,7 @@ from ..history.timeline_text import Wording, timeline_in_words
 from ..live.setting_state import before_and_after, state_in
 from ..node.node import get_node
 from ..state_machine import Origin, Plan, Scheduled, State, Value, is_end
-from .consequences import OF_OVERLAPS, Consequence, ConsequenceKind, Effects
+from .consequences import OVERLAP_WARNINGS, Consequence, ConsequenceKind, Effects
 from .trial import state_about
 
 
@@ -26,7 +26,8 @@ class StateBeforeEntry:
     """The state just before the entry at `index`. Each part is loaded on first use, and cached."""
 
     def __init__(self, index: int) -> None:
-        self.index, self.now = index, get_node().clock()
+        self.index = index
+        self.now = get_node().clock()
         self.present = records.whole_state()
         self._indexes: dict[str, int] = {}
 
@@ -41,6 +42,11 @@ class StateBeforeEntry:
         return records.plan_at(self.index)
 
     @property
+    def replaced_rows(self) -> tuple[Scheduled, ...]:
+        """The rows of the schedule that the entry removed or changed, as they were before."""
+        return self.planned.replaced if self.planned else ()
+
+    @property
     def entry(self) -> records.Change | Plan | None:
         """Any history record of the entry. All of them have the same note."""
         return self.made[0] if self.made else self.planned
@@ -50,10 +56,10 @@ class StateBeforeEntry:
         """The current state as it would be without the entry."""
         state = State(dict(self.present.values), {}, dict(self.present.scheduled))
         state.scheduled.pop(self.index, None)
-        for row in self.planned.replaced if self.planned else ():
+        for row in self.replaced_rows:
             if (row.expires_at or row.apply_at) > self.now:
                 state.scheduled[row.schedule_id] = row
-        temporary = _with_an_end(state)
+        temporary = _names_with_ends(state)
         texts = records.under_present_names({change.name: change.old for change in self.made})
         for name, text in texts.items():
             if text is None:
@@ -64,19 +70,19 @@ class StateBeforeEntry:
 
     def timelines(self, names: Collection[str]) -> dict[str, Timeline]:
         """The timelines without the entry, for those of `names` that had rows in the schedule."""
-        planned = {name for row in self.state.scheduled.values() for name in row.values}
+        scheduled = {name for row in self.state.scheduled.values() for name in row.values}
         return {
             name: timeline_in(state_about(name, self.state), name, self.now)
             for name in names
-            if name in planned
+            if name in scheduled
         }
 
     def ends_of(self, name: str) -> list[Scheduled]:
         """The chain of ends that the setting had before the entry, if they are still scheduled."""
         if name not in self._temporary:
             return []
-        then = State({name: Value("", self._index_of(name))}, {}, self.present.scheduled)
-        return then.ends_of(name)
+        old_value = Value("", self._index_of(name))  # only its index matters
+        return State({name: old_value}, scheduled=self.present.scheduled).ends_of(name)
 
     def resumable_end(self, name: str) -> int:
         """The id of the earlier value's end, if its whole chain of ends can apply again; else 0."""
@@ -90,7 +96,7 @@ class StateBeforeEntry:
 
     @cached_property
     def _temporary(self) -> set[str]:
-        return _with_an_end(self.present)
+        return _names_with_ends(self.present)
 
     def _index_of(self, name: str) -> int:
         """The index that the setting's value had before the entry; 0 if it is not known."""
@@ -115,29 +121,36 @@ class StateBeforeEntry:
         return 0
 
 
-def compared_with(earlier: Mapping[str, Timeline], effects: Effects, wording: Wording) -> Effects:
+def adapt_for_undo(earlier: Mapping[str, Timeline], effects: Effects, wording: Wording) -> Effects:
     """Adapt `effects` for an undo: warn only where the `earlier` timelines are not restored."""
-    coming = {one.name: one.timeline for one in effects.consequences if one.timeline}
-    differing = [name for name, line in earlier.items() if not _is_like(line, coming.get(name))]
-    found = [
-        one
-        for one in effects.consequences
-        if not (one.name in earlier and one.kind in OF_OVERLAPS)
-        if not (one.name in differing and one.kind is ConsequenceKind.WAS_TEMPORARY)
-    ]
-    for name in differing:
+    coming = {}
+    for consequence in effects.consequences:
+        if consequence.timeline:
+            coming[consequence.name] = consequence.timeline
+    not_restored = [name for name in earlier if not _is_restored(earlier[name], coming.get(name))]
+
+    consequences = []
+    for consequence in effects.consequences:
+        if consequence.name in earlier and consequence.kind in OVERLAP_WARNINGS:
+            continue
+        if consequence.name in not_restored and consequence.kind is ConsequenceKind.WAS_TEMPORARY:
+            continue
+        consequences.append(consequence)
+    for name in not_restored:
         text = _("This does not bring back all of the earlier plan, which was: %s")
         text %= timeline_in_words(earlier[name], wording)
-        found.append(Consequence(ConsequenceKind.NOT_RESTORED, name, text))
-    return Effects(effects.differences, found)
+        consequences.append(Consequence(ConsequenceKind.NOT_RESTORED, name, text))
+    return Effects(effects.differences, consequences)
 
 
-def _is_like(earlier: Timeline, coming: Timeline | None) -> bool:
+def _is_restored(earlier: Timeline, coming: Timeline | None) -> bool:
     """Whether both timelines match. `coming` is None if nothing is scheduled for the setting."""
-    return earlier.has_spans_of(coming) if coming else not earlier.spans[1:]
+    if coming is None:
+        return len(earlier.spans) <= 1
+    return earlier.has_spans_of(coming)
 
 
-def _with_an_end(state: State) -> set[str]:
+def _names_with_ends(state: State) -> set[str]:
     return {name for row in state.scheduled.values() if is_end(row) for name in row.values}
 
 

@@ -28,14 +28,17 @@ def require_known_keys(node: Node, texts: Iterable[str]) -> None:
     for text in filter(token_of, texts):
         with suppress(SchemaError):  # this node cannot decrypt it, so its key is unknown
             needed.add(key_id_of(text))
-    others = node.keys_of_others() if needed else {}
-    if lacking := sorted(node_id for node_id, keys in others.items() if not needed <= {*keys}):
+    if not needed:
+        return
+    keys_by_node = node.keys_of_others()
+    lacking = [node_id for node_id, keys in keys_by_node.items() if not needed.issubset(keys)]
+    if lacking:
         raise InvalidCommandError(
             noop(
                 "Nothing was changed: the secret is encrypted with a key that these nodes lack: "
                 "%(nodes)s. Give every node the same ENCRYPTION_KEYS, restart it, and try again."
             ),
-            nodes=", ".join(lacking),
+            nodes=", ".join(sorted(lacking)),
         )
 
 
@@ -54,10 +57,9 @@ def lacks_key(*, scheduled: bool = False) -> bool:
 def undecryptable(values: Mapping[str, Value], scheduled: Iterable[Scheduled]) -> list[str]:
     """The declared settings with a stored or scheduled value whose key this process lacks."""
     texts = list(State(dict(values)).texts())
-    texts += [
-        (name, text) for schedule in scheduled for name, text in schedule.values.items() if text
-    ]
-    found = set()
+    for row in scheduled:
+        texts += [(name, text) for name, text in row.values.items() if text]
+    names = set()
     for name, text in texts:
         setting = setting_of(name)
         if setting is None or setting.is_from_environment:
@@ -65,7 +67,7 @@ def undecryptable(values: Mapping[str, Value], scheduled: Iterable[Scheduled]) -
         try:
             key_id_of(text)
         except DecryptionError:
-            found.add(name)
+            names.add(name)
         except SchemaError:
             continue  # no key would help; `Loaded.unreadable` reports this value
-    return sorted(found)
+    return sorted(names)

@@ -8,8 +8,6 @@ import time
 import uuid
 from base64 import b64encode
 from collections.abc import Callable, Iterable
-from functools import reduce
-from operator import or_
 from typing import Any, Final
 
 from django.db.models import Q, QuerySet
@@ -42,12 +40,10 @@ _OVERHEAD_BYTES: Final = 1000
 
 def store_contents(texts: Iterable[str], submit: Callable[[MachineCommand], Any]) -> None:
     """Replicate the contents that the nodes lack. Raises like `propose`."""
-    files = {
-        digest: (name, int(size))
-        for text in texts
-        if _is_file(text)
-        for digest, name, size in _FILE.findall(text)
-    }
+    files = {}
+    for text in filter(_is_file, texts):
+        for digest, name, size in _FILE.findall(text):
+            files[digest] = (name, int(size))
     if not files:
         return
     _renew(files, submit)
@@ -61,9 +57,10 @@ def store_contents(texts: Iterable[str], submit: Callable[[MachineCommand], Any]
                 noop("The content of %(name)s is not on this node. Upload the file again."),
                 name=name,
             )
-        size = (get_config().timing.max_command_bytes - _OVERHEAD_BYTES) * 3 // 4
-        for offset in range(_stored_size(digest), len(content), size):
-            submit(_part(digest, offset, content[offset : offset + size]))
+        room = get_config().timing.max_command_bytes - _OVERHEAD_BYTES
+        part_size = room * 3 // 4  # base64 takes 4 characters for 3 bytes
+        for offset in range(_stored_size(digest), len(content), part_size):
+            submit(_part_command(digest, offset, content[offset : offset + part_size]))
     for digest in files:
         forget_content(digest)
 
@@ -72,14 +69,19 @@ def _renew(digests: Iterable[str], submit: Callable[[MachineCommand], Any]) -> N
     """Refresh the timestamps of old files, so that no node drops them before they are reused."""
     old = _contents().filter(pk__in=[*digests], stored_at__lt=time.time() - UNUSED_SECONDS / 2)
     for digest in list(old.values_list("pk", flat=True)):
-        submit(_part(digest, 0, b""))
+        submit(_part_command(digest, 0, b""))
 
 
 def with_contents(text: str) -> str:
     """The encoded value with each file's content inlined, for export to another cluster."""
     if not _is_file(text):
         return text
-    return _WHOLE_FILE.sub(lambda found: json.dumps(load_file(json.loads(found[0])).data_url), text)
+
+    def as_data_url(match: re.Match[str]) -> str:
+        file = load_file(json.loads(match[0]))
+        return json.dumps(file.data_url)
+
+    return _WHOLE_FILE.sub(as_data_url, text)
 
 
 def _is_file(text: str) -> bool:
@@ -87,7 +89,7 @@ def _is_file(text: str) -> bool:
     return '"type":"file"' in text and parse_typed(text)[0] == "file"
 
 
-def _part(digest: str, offset: int, data: bytes) -> MachineCommand:
+def _part_command(digest: str, offset: int, data: bytes) -> MachineCommand:
     return _command(digest=digest, at=time.time(), offset=offset, data=b64encode(data).decode())
 
 
@@ -100,27 +102,31 @@ def _contents() -> QuerySet[FileContent]:
 
 
 def _stored_size(digest: str) -> int:
-    return len(_contents().filter(pk=digest).values_list("content", flat=True).first() or b"")
+    content = _contents().filter(pk=digest).values_list("content", flat=True).first()
+    return len(content) if content else 0
 
 
 def drop_unused(submit: Callable[[MachineCommand], Any]) -> None:
     """Drop the old files that nothing refers to. Raises like `propose`."""
     before = time.time() - UNUSED_SECONDS
     unused = set(_contents().filter(stored_at__lt=before).values_list("pk", flat=True))
-    for rows, columns in _places_of_files():
+    for rows, columns in _columns_with_files():
         if not unused:
             return
         # Search for the key without its quotes, because they are escaped in the schedule.
-        with_files = reduce(or_, (Q(**{f"{name}__contains": "content_type"}) for name in columns))
-        found = rows.using(get_config().database).filter(with_files).order_by()
-        for texts in found.values_list(*columns).iterator(100):
-            unused.difference_update(_DIGEST.findall(" ".join(filter(None, texts))))
+        has_file = Q()
+        for column in columns:
+            has_file |= Q(**{f"{column}__contains": "content_type"})
+        rows_with_files = rows.using(get_config().database).filter(has_file).order_by()
+        for texts in rows_with_files.values_list(*columns).iterator(chunk_size=100):
+            for text in filter(None, texts):
+                unused.difference_update(_DIGEST.findall(text))
     digests = sorted(unused)
     for start in range(0, len(digests), MAX_DROPPED):
         submit(_command(drop=digests[start : start + MAX_DROPPED], before=before))
 
 
-def _places_of_files() -> list[tuple[QuerySet[Any], tuple[str, ...]]]:
+def _columns_with_files() -> list[tuple[QuerySet[Any], tuple[str, ...]]]:
     """The tables and columns that can refer to a file.
 
     They are in the order in which a value moves through them, so that a value that moves during the

@@ -46,16 +46,16 @@ def edit_list(
         state = current_state(name)
         if state.problem:
             raise state.problem
-        present = _conditional_of(state)
+        current = _as_conditional(state)
         if adds:
-            edited = _with(present, attribute, values)
+            edited = _add_to_lists(current, attribute, values)
         else:
-            edited = _without(present, attribute, values)
+            edited = _remove_from_lists(current, attribute, values)
             _refuse_if_still_listed(name, edited, attribute, values)
         is_undone = any(
             _undoes(later, attribute, values, adds=adds) for later in _later_values(state)
         )
-        is_changed = edited != present
+        is_changed = edited != current
         if is_changed:
             _refuse_if_not_lasting(state, is_undone=is_undone)
             propose({name: edited}, expected={name: state.index}, **author)
@@ -81,7 +81,7 @@ def _check_value(value: Any) -> None:
         )
 
 
-def _conditional_of(state: SettingState) -> Conditional:
+def _as_conditional(state: SettingState) -> Conditional:
     return state.conditional or Conditional(state.value)
 
 
@@ -89,15 +89,15 @@ def _later_values(state: SettingState) -> list[Conditional]:
     """The values that temporary values will restore, and those that scheduled changes will set."""
     returning = [end.returns for _temporary, end in state.running]
     scheduled = [change.sets for change in state.planned]
-    return [_conditional_of(later) for later in (*returning, *scheduled)]
+    return [_as_conditional(later) for later in (*returning, *scheduled)]
 
 
 def _undoes(later: Conditional, attribute: str, values: Sequence[Any], *, adds: bool) -> bool:
     """Whether the future value `later` lacks this edit, and so would undo it."""
     if not adds:
-        return bool(_listed(later, attribute, values))
+        return bool(_listed_values(later, attribute, values))
     is_on_for_everybody = later.value and all(value for _text, value in later.cases)
-    return not is_on_for_everybody and _with(later, attribute, values) != later
+    return not is_on_for_everybody and _add_to_lists(later, attribute, values) != later
 
 
 def _refuse_if_not_lasting(state: SettingState, *, is_undone: bool) -> None:
@@ -120,7 +120,7 @@ def _refuse_if_still_listed(
     name: str, edited: Conditional, attribute: str, values: Sequence[Any]
 ) -> None:
     """Refuse to remove a value within a range like 10.0.0.0/8: others would lose the flag too."""
-    if listed := _listed(edited, attribute, values):
+    if listed := _listed_values(edited, attribute, values):
         problem = noop(
             "%(value)s is part of a range in the list of %(name)s, so it cannot be removed by "
             "itself. Edit the rule instead."
@@ -158,7 +158,7 @@ def _lists_that_turn_on(conditional: Conditional, attribute: str) -> dict[int, C
     return lists
 
 
-def _listed(conditional: Conditional, attribute: str, values: Sequence[Any]) -> list[Any]:
+def _listed_values(conditional: Conditional, attribute: str, values: Sequence[Any]) -> list[Any]:
     """The items of `values` for which a list turns the flag on."""
     lists = _lists_that_turn_on(conditional, attribute).values()
     return [value for value in values if _is_in_any(lists, value)]
@@ -168,12 +168,12 @@ def _is_in_any(lists: Iterable[Clause], value: Any) -> bool:
     return any(clause.lookup.include(value) for clause in lists)
 
 
-def _without(
-    present: Conditional, attribute: str, values: Sequence[Any], *, gives: bool = True
+def _remove_from_lists(
+    current: Conditional, attribute: str, values: Sequence[Any], *, gives: bool = True
 ) -> Conditional:
     """Remove `values` from the lists whose rule sets the flag to `gives`. Drop emptied rules."""
     cases = []
-    for text, condition, value in present.rules:
+    for text, condition, value in current.rules:
         clause = _list_in(condition, attribute)
         if clause is None or value is not gives:
             cases.append((text, value))
@@ -183,19 +183,19 @@ def _without(
             cases.append((text, value))
         elif kept:
             cases.append((str(replace(clause, operands=kept)), value))
-    return replace(present, when=cases)
+    return replace(current, when=cases)
 
 
-def _with(present: Conditional, attribute: str, values: Sequence[Any]) -> Conditional:
-    present = _without(present, attribute, values, gives=False)
-    lists = _lists_that_turn_on(present, attribute)
+def _add_to_lists(current: Conditional, attribute: str, values: Sequence[Any]) -> Conditional:
+    current = _remove_from_lists(current, attribute, values, gives=False)
+    lists = _lists_that_turn_on(current, attribute)
     new: dict[str, str] = {}  # keyed by the form that is compared, to avoid duplicates
     for value in values:
         if not _is_in_any(lists.values(), value):
             new[text_of(value, is_exact=attribute in EXACT)] = text_of(value, is_exact=True)
     if not new:
-        return present
-    cases = list(present.cases)
+        return current
+    cases = list(current.cases)
     if lists:
         position = min(lists)
         clause = Clause(attribute, "is one of", (*lists[position].operands, *new.values()))
@@ -203,8 +203,15 @@ def _with(present: Conditional, attribute: str, values: Sequence[Any]) -> Condit
     else:
         # Insert the rule after the editors' own exceptions, but before the first rule that picks
         # visitors at random.
-        by_chance = [bool(rule[1].attributes & {SHARE, WAFFLE_COOKIE}) for rule in present.rules]
-        position = [*by_chance, True].index(True)
+        position = _first_random_rule(current)
         clause = Clause(attribute, "is one of", tuple(new.values()))
         cases.insert(position, (str(clause), True))
-    return replace(present, when=cases)
+    return replace(current, when=cases)
+
+
+def _first_random_rule(conditional: Conditional) -> int:
+    """The position of the first rule that picks visitors at random, or else the number of rules."""
+    for position, (_text, condition, _value) in enumerate(conditional.rules):
+        if condition.attributes & {SHARE, WAFFLE_COOKIE}:
+            return position
+    return len(conditional.rules)

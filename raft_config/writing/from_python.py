@@ -66,7 +66,7 @@ def answer_of(
     make_plan: Callable[[], Writable], author: Author, *, may_wait: bool = True
 ) -> Answer:
     """`write` for a program. Raises AwaitingApprovalError if the change has become a request."""
-    describe = _in_english if author.origin == Origin.PYTHON else lambda _plan: Effects([], [])
+    describe = _effects_to_log if author.origin == Origin.PYTHON else _no_effects
     outcome = write(make_plan, author, describe, may_wait=may_wait)
     for consequence in outcome.consequences:
         level = logging.WARNING if consequence.is_warning else logging.INFO
@@ -76,15 +76,23 @@ def answer_of(
     return Answer(outcome.index)
 
 
-def _in_english(plan: Writable | Replay) -> Effects:
+def _no_effects(_plan: Writable | Replay) -> Effects:
+    return Effects([], [])
+
+
+def _effects_to_log(plan: Writable | Replay) -> Effects:
+    """The plan's effects in English, or none if they cannot be computed."""
     refuse_within_atomic(get_node())
     try:
         # The values of a program's `ChangePlan` are not validated yet, and most such plans are too
         # simple to need a trial. `trial_to_log` handles both.
         trial = plan.effects if isinstance(plan, Replay) else plan.trial_to_log()
-        if trial or is_node_muted():
+        if trial:
             with translation.override(None):
-                return trial() if trial else Effects([], if_muted())
+                return trial()
+        if is_node_muted():
+            with translation.override(None):
+                return Effects([], if_muted())
     except (ValidationError, CommandError):
         pass  # the write itself raises the same error, in the caller's language
     except Exception as error:  # noqa: BLE001 - a line of the log must never stop a change

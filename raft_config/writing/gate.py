@@ -90,8 +90,12 @@ def names_that_wait(changed: Iterable[str], switch: Mapping[str, bool]) -> list[
     """The settings that cause this change to need an approval."""
     # An emergency stop needs no approval. That applies only to a flag or a setting with conditions:
     # switching off any other setting would just block approved scheduled changes and expiries.
-    switched = [name for name, off in switch.items() if not (off and latest().has_switch(name))]
-    return needing_approval({*changed, *switched})
+    names = set(changed)
+    for name, off in switch.items():
+        is_emergency_stop = off and latest().has_switch(name)
+        if not is_emergency_stop:
+            names.add(name)
+    return needing_approval(names)
 
 
 def is_emergency() -> bool:
@@ -106,7 +110,7 @@ def approval_hash() -> int | None:
     return None
 
 
-def account_of(user: object) -> Any:
+def require_account(user: object) -> Any:
     """Return the active account on this node for `user`. Raises ApprovalRefusedError.
 
     A system login such as "root" is not enough: the same person could then approve their own
@@ -124,7 +128,7 @@ def account_of(user: object) -> Any:
     )
 
 
-def admitted(command: AnyCommand, summary: str = "") -> AnyCommand:
+def admit(command: AnyCommand, summary: str = "") -> AnyCommand:
     """Return what to send: the command, the command marked as an emergency, or a request for it.
 
     `summary` is put before the comment. It is generated, so it does not count as the author's
@@ -135,7 +139,7 @@ def admitted(command: AnyCommand, summary: str = "") -> AnyCommand:
         command = with_summary(command, summary)
     if not is_in_use():
         return command
-    texts = _texts_of(command)
+    texts = _affected_texts(command)
     switch = command.switch if isinstance(command, Command) else {}
     names = ", ".join(names_that_wait(texts, switch))
     if not names:
@@ -145,7 +149,9 @@ def admitted(command: AnyCommand, summary: str = "") -> AnyCommand:
     note = command.note
     if reason := _emergency.get():
         logger.warning("User %.300r changes %s without approval: %.300r", note.user, names, reason)
-        comment = WITHOUT_APPROVAL + "; ".join(filter(None, dict.fromkeys([reason, note.comment])))
+        comment = WITHOUT_APPROVAL + reason
+        if note.comment and note.comment != reason:
+            comment += f"; {note.comment}"
         return replace(command, note=replace(note, comment=comment[:MAX_COMMENT_CHARACTERS]))
     if not has_reason:
         raise InvalidCommandError(
@@ -157,8 +163,8 @@ def admitted(command: AnyCommand, summary: str = "") -> AnyCommand:
             names=names,
         )
     if note.origin not in _LOGGED_IN or not note.user:
-        account_of(note.user)
-    filed_as(command.request_id)
+        require_account(note.user)
+    find_filed_request(command.request_id)  # raises if this is a retry, and its request is closed
     return _request_for(command, texts)
 
 
@@ -175,7 +181,7 @@ def filing_id(request_id: str) -> str:
     return uuid.uuid5(uuid.NAMESPACE_OID, ascii(request_id)).hex
 
 
-def filed_as(request_id: str) -> int | None:
+def find_filed_request(request_id: str) -> int | None:
     """The number of the request that an earlier attempt filed, or None.
 
     Raises StaleRequestError if that request is closed, because repeating the first answer would
@@ -185,11 +191,11 @@ def filed_as(request_id: str) -> int | None:
     if first is None:
         return None
     if first.conflicts:
-        return filed_as(id_after_conflict(request_id))
+        return find_filed_request(id_after_conflict(request_id))
     if not ScheduledChange.objects.using(get_config().database).filter(pk=first.index).exists():
         problem = noop("This change was request %(number)d, which is closed. See the history.")
-        last = records.request_events(new_text__startswith=f"[{first.index},")
-        if any(request.status == RequestStatus.APPROVED for _index, request in last):
+        events = records.request_events(new_text__startswith=f"[{first.index},")
+        if any(request.status == RequestStatus.APPROVED for _index, request in events):
             problem = noop("This change was request %(number)d, which has already been approved.")
         raise StaleRequestError(problem, number=first.index)
     return first.index
@@ -205,7 +211,8 @@ def _request_for(command: Command | CancelSchedule, texts: Mapping[str, str | No
         own_records = {name: text for name, text in requested.values.items() if name not in texts}
         requested = replace(requested, values=own_records, reset=(), expected={})
     elif kept := _kept_by(requested):
-        requested, texts = replace(requested, keeps=True), kept
+        requested = replace(requested, keeps=True)
+        texts = kept
     encoded = encode_command(requested).decode()
     request = FileRequest(filing_id(command.request_id), texts, encoded, expected, deadline, note)
     limit = get_config().timing.max_command_bytes
@@ -231,7 +238,7 @@ def _kept_by(command: CancelSchedule) -> dict[str, str | None]:
     return {name: state.temporary_text(end, name) for name in state.still_wanted(end)}
 
 
-def _texts_of(command: AnyCommand) -> Mapping[str, str | None]:
+def _affected_texts(command: AnyCommand) -> Mapping[str, str | None]:
     """The encoded values that a command affects, by name. Raises for any other kind of command."""
     if isinstance(command, Command):
         texts = {**dict.fromkeys(command.reset), **command.values}
@@ -251,9 +258,9 @@ def _texts_of(command: AnyCommand) -> Mapping[str, str | None]:
 
 
 def _scheduled_texts(schedule_id: int, request_id: str) -> Mapping[str, str | None]:
-    for planned in history.scheduled():
-        if planned.schedule_id == schedule_id:
-            return planned.values
+    for row in history.scheduled():
+        if row.schedule_id == schedule_id:
+            return row.values
     # This node does not know the scheduled change. Refuse unless this is a retry: the node may be
     # behind, and the leader would cancel a change that the gate has not checked.
     if get_node().storage.answer(request_id) is None:

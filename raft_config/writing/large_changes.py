@@ -56,8 +56,9 @@ def parts_of(command: Command, max_bytes: int) -> list[Command]:
     Raises InvalidCommandError for a value, or a scheduled change, that no entry can hold.
     """
     names = (*command.values, *command.reset, *command.expected, *command.switch)
-    characters = sum(map(len, (*names, *command.values.values())))
-    if _MAX_BYTES_PER_CHARACTER * (characters + 30 * len(names) + 3000) < max_bytes:
+    characters = sum(map(len, names)) + sum(map(len, command.values.values()))
+    overhead = 30 * len(names) + 3000  # an allowance for JSON syntax, indexes and the note
+    if _MAX_BYTES_PER_CHARACTER * (characters + overhead) < max_bytes:
         return []  # Most changes are clearly small enough, so avoid encoding them twice.
     changes_schedule = command.makes_schedule or command.replaces or command.has_nesting
     # Prefer splitting to packing, because earlier releases can read parts but not packed commands.
@@ -87,7 +88,7 @@ def parts_of(command: Command, max_bytes: int) -> list[Command]:
     room = max_bytes - len(encode_command(empty))
     return [
         replace(empty, request_id=uuid.uuid4().hex, values=values)
-        for values in _grouped(command.values, room)
+        for values in _group_by_entry(command.values, room)
     ]
 
 
@@ -96,7 +97,7 @@ def rewrites_of(command: Rewrite, max_bytes: int) -> list[Rewrite]:
     if len(encode_command(command)) <= max_bytes:
         return [command]
     empty = Rewrite(uuid.uuid4().hex, note=command.note)
-    groups = _grouped(command.texts, max_bytes - len(encode_command(empty)))
+    groups = _group_by_entry(command.texts, max_bytes - len(encode_command(empty)))
     parts = [replace(empty, request_id=uuid.uuid4().hex, texts=texts) for texts in groups]
     return [*parts, replace(command, texts={})]
 
@@ -134,33 +135,34 @@ def submit_in_parts(
 def _drop_parts(stored: Sequence[int], submit: Callable[[AnyCommand], Answer]) -> None:
     """Cancel parts that are left over from a refused change, a retry or a process that died."""
     parts = ScheduledChange.objects.using(get_config().database).filter(origin=Origin.PART)
-    left = parts.filter(Q(pk__in=stored) | Q(changed_at__lt=time.time() - PART_SECONDS))
+    leftovers = parts.filter(Q(pk__in=stored) | Q(changed_at__lt=time.time() - PART_SECONDS))
     # A failure is harmless: parts never take effect alone, and the next large change tries again.
     with suppress(RaftConfigError, DatabaseFailure):
-        for schedule_id in list(left.values_list("pk", flat=True)):
+        for schedule_id in list(leftovers.values_list("pk", flat=True)):
             submit(CancelSchedule(uuid.uuid4().hex, schedule_id))
 
 
-def _grouped(values: Mapping[str, str], room: int) -> list[dict[str, str]]:
+def _group_by_entry(values: Mapping[str, str], room: int) -> list[dict[str, str]]:
     """Group the values by entry. A value that fits only when packed gets an entry to itself."""
     groups: list[dict[str, str]] = []
-    left = 0
+    free_bytes = 0
     for name, text in values.items():
         data = json.dumps({name: text}, ensure_ascii=False).encode()
         size = len(data)
-        if size > room and (packed_size := len(pack(data))) > room:
+        smallest_size = len(pack(data)) if size > room else size
+        if smallest_size > room:
             raise InvalidCommandError(
                 noop(
                     "The value of %(name)s is too large: it takes %(size)s bytes in the log, and "
                     "an entry has room for %(limit)s (MAX_COMMAND_BYTES)."
                 ),
                 name=name,
-                size=f"{packed_size:,}",
+                size=f"{smallest_size:,}",
                 limit=f"{room:,}",
             )
-        if size > left:
+        if size > free_bytes:
             groups.append({})
-            left = room
+            free_bytes = room
         groups[-1][name] = text
-        left -= size
+        free_bytes -= size
     return groups

@@ -38,7 +38,7 @@ CERTAINLY_NOT_STORED = (
 )
 UNANSWERED = (OutcomeUnknownError, PeerUnavailableError)
 
-Found = TypeVar("Found")
+Result = TypeVar("Result")
 
 
 def store_at_leader(node: Node, command: AnyCommand, deadline: float) -> int:
@@ -73,7 +73,7 @@ class Attempts:
         """Whether an attempt that failed may have taken effect anyway."""
         self._upgrade_known_at = math.inf
 
-    def run(self, attempt: Callable[[float], Found]) -> Found:
+    def run(self, attempt: Callable[[float], Result]) -> Result:
         """Call `attempt(timeout)` until it succeeds, at least once. Raise its last error."""
         while True:
             try:
@@ -82,13 +82,13 @@ class Attempts:
                 is_refused = isinstance(error, CERTAINLY_NOT_STORED)
                 if not is_refused and isinstance(error, (*UNANSWERED, UnusableAnswerError)):
                     self.may_be_done = True
-                may_help = is_refused or isinstance(error, UNANSWERED)
                 if isinstance(error, UnsupportedCommandError):
-                    may_help = self._may_be_upgraded(error.nodes)
-                if not may_help or time.monotonic() + RETRY_SECONDS > self._deadline:
-                    if isinstance(error, NotLeaderError) and self._node.is_removed(
-                        self._node.state
-                    ):
+                    retry_may_help = self._may_be_upgraded(error.nodes)
+                else:
+                    retry_may_help = is_refused or isinstance(error, UNANSWERED)
+                if not retry_may_help or time.monotonic() + RETRY_SECONDS > self._deadline:
+                    node = self._node
+                    if isinstance(error, NotLeaderError) and node.is_removed(node.state):
                         raise NotLeaderError(None, error.term, is_removed=True) from error
                     raise
             time.sleep(RETRY_SECONDS)
@@ -103,7 +103,8 @@ class Attempts:
         silent = {member.node_id for member in members if _may_never_have_answered(member)}
         if node_ids and silent.issuperset(node_ids):
             return True
-        now, timing = time.monotonic(), self._node.config.timing
+        now = time.monotonic()
+        timing = self._node.config.timing
         self._upgrade_known_at = min(self._upgrade_known_at, now + timing.election_timeout_seconds)
         return now < self._upgrade_known_at
 

@@ -55,21 +55,22 @@ class Stale:
 
 
 def find_stale() -> Stale:
-    state, present = _settings(), present_names()
-    used = set(state.values).union(*map(state.still_wanted, state.scheduled.values()))
-    rows = state.scheduled.values()
-    changes = [row for row in rows if not isinstance(read_scheduled(row), ChangeRequest)]
-    removable = set(state.values).union(*map(state.still_wanted, changes))
+    state = _settings()
+    current_names = present_names()
+    used = set(state.values)
+    removable = set(state.values)  # a request is approved as a whole, so it keeps its names
+    for row in state.scheduled.values():
+        names = state.still_wanted(row)
+        used.update(names)
+        if not isinstance(read_scheduled(row), ChangeRequest):
+            removable.update(names)
     texts = salted_texts(state)
     unsalted = {name for name, text in state.texts() if text_key(name, text) in texts}
+    undeclared = [name for name in removable if setting_of(name) is None and not is_internal(name)]
     return Stale(
         state,
-        removed={
-            name: state.index_of(name)
-            for name in sorted(removable)
-            if setting_of(name) is None and not is_internal(name)
-        },
-        renamed={name: present[name] for name in sorted(used & present.keys())},
+        removed={name: state.index_of(name) for name in sorted(undeclared)},
+        renamed={name: current_names[name] for name in sorted(used & current_names.keys())},
         unsalted=sorted(unsalted & declared().keys()),
         texts=texts,
     )
@@ -88,21 +89,27 @@ class Reencryption:
 
 def find_reencryption() -> Reencryption:
     """What `reencrypt` would do now. It includes secrets that this release does not declare."""
-    names, texts, problems = set(), {}, {}
+    names = set()
+    texts = {}
+    problems = {}
     for name, text in _settings().texts():
         try:
-            if (new := _reencrypted(name, text)) != text:
-                names.add(name)
-                texts[text_key(name, text)] = new
-        except SchemaError as error:  # noqa: PERF203 - each one is reported
+            new_text = _reencrypted(name, text)
+        except SchemaError as error:
             problems[name] = error
+            continue
+        if new_text != text:
+            names.add(name)
+            texts[text_key(name, text)] = new_text
     return Reencryption(sorted(names), texts, dict(sorted(problems.items())))
 
 
 def _reencrypted(name: str, text: str) -> str:
     """The string to store instead. The value is not decoded: its type may be another release's."""
-    setting, token = setting_of(name), token_of(text)
-    if not (setting.needs_rewriting(text) if setting else needs_reencryption(text)):
+    setting = setting_of(name)
+    token = token_of(text)
+    is_outdated = setting.needs_rewriting(text) if setting else needs_reencryption(text)
+    if not is_outdated:
         return text
     # Conditions are dropped, because a secret cannot have any.
     plain = typed_text(*parse_typed(text)) if token is None else decrypt(token)
@@ -139,10 +146,12 @@ class Rewriting(Writable):
 
     def contradicts(self, stored: StoredChange) -> bool:
         """Whether the stored change was something other than maintenance."""
-        made = records.changes(after_index=stored.index - 1, before_index=stored.index + 1)
-        return any(change.note.origin != Origin.MAINTENANCE for change in made)
+        changes = records.changes(after_index=stored.index - 1, before_index=stored.index + 1)
+        return any(change.note.origin != Origin.MAINTENANCE for change in changes)
 
     def make(self, author: Author) -> Answer:
         command = replace(self.command, request_id=author.id, note=author.note())
         parts = rewrites_of(command, get_config().timing.max_command_bytes)
-        return [submit(part, author.timeout_seconds) for part in parts][-1]
+        for part in parts[:-1]:
+            submit(part, author.timeout_seconds)
+        return submit(parts[-1], author.timeout_seconds)

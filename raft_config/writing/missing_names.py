@@ -32,19 +32,32 @@ def missing_names(values: Mapping[str, Conditional], reader: Any = None) -> dict
 
     Users are looked up only if `reader` may see users, or is None.
     """
-    named = {setting: dict.fromkeys(_names_in(value)) for setting, value in values.items()}
+    used = {setting: _names_by_kind(value) for setting, value in values.items()}
     missing: dict[str, set[str]] = {}
     for kind in ("group", "user", _OWN):
-        names = {name for pairs in named.values() for of, name in pairs if of == kind}
-        if names and (kind != "user" or reader is None or permissions.sees_users(reader)):
-            with suppress(DatabaseError, ConfigurationError):  # other checks report these
-                missing[kind] = names.difference(_existing(kind, names))
-    found: dict[str, list[str]] = {}
-    for setting, pairs in named.items():
+        names = {name for by_kind in used.values() for name in by_kind.get(kind, ())}
+        if not names:
+            continue
+        if kind == "user" and reader is not None and not permissions.sees_users(reader):
+            continue
+        with suppress(DatabaseError, ConfigurationError):  # other checks report these
+            missing[kind] = names.difference(_existing(kind, names))
+
+    sentences: dict[str, list[str]] = {}
+    for setting, by_kind in used.items():
         for kind, absent in missing.items():
-            if listed := [name for of, name in pairs if of == kind and name in absent]:
-                found.setdefault(setting, []).append(_sentence(kind, listed))
-    return found
+            listed = [name for name in by_kind.get(kind, ()) if name in absent]
+            if listed:
+                sentences.setdefault(setting, []).append(_sentence(kind, listed))
+    return sentences
+
+
+def _names_by_kind(value: Conditional) -> dict[str, list[str]]:
+    """The distinct names that the rules use, in the order of their first use."""
+    by_kind: dict[str, list[str]] = {}
+    for kind, name in dict.fromkeys(_names_in(value)):
+        by_kind.setdefault(kind, []).append(name)
+    return by_kind
 
 
 def _names_in(value: Conditional) -> Iterator[tuple[str, str]]:
@@ -76,4 +89,6 @@ def _sentence(kind: str, names: list[str]) -> str:
         _OWN: _("Its rules name attributes that visitors do not have: %s."),
     }
     quoted = [_("“%s”") % shorten(name, MAX_LENGTH) for name in names[:MAX_NAMED]]
-    return texts[kind] % ", ".join([*quoted, "…"] if names[MAX_NAMED:] else quoted)
+    if len(names) > MAX_NAMED:
+        quoted.append("…")
+    return texts[kind] % ", ".join(quoted)

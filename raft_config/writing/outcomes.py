@@ -106,18 +106,20 @@ class Outcome:
         A permanent value that waits for a temporary one has no id, because it is stored in the
         temporary value's end.
         """
-        plan = self.planned
-        if plan is None or self.apply_at is None:
+        record = self.planned
+        if record is None or self.apply_at is None:
             return None
-        follows_temporary_value = any(is_end(row) for row in plan.replaced)
-        if follows_temporary_value and plan.expires_at is None:
+        follows_temporary_value = any(is_end(row) for row in record.replaced)
+        if follows_temporary_value and record.expires_at is None:
             return None
-        return plan.schedule_id
+        return record.schedule_id
 
     @property
     def expires_at(self) -> float | None:
         """When the values expire; None if they are permanent."""
-        return self.planned.expires_at if self.planned and not self.planned.is_cancelled else None
+        if self.planned is None or self.planned.is_cancelled:
+            return None
+        return self.planned.expires_at
 
     @property
     def cancelled(self) -> Plan | None:
@@ -130,29 +132,33 @@ class Outcome:
         """Each setting just before and just after the change, even if the change is not due yet."""
         if self.planned and self.apply_at:
             return _coming_differences(self.planned)
-        made = records.changes(after_index=self.index - 1, before_index=self.index + 1)
-        old = records.under_present_names({change.name: change.old for change in made})
-        new = records.under_present_names({change.name: change.new for change in made})
+        changes = records.changes(after_index=self.index - 1, before_index=self.index + 1)
+        old = records.under_present_names({change.name: change.old for change in changes})
+        new = records.under_present_names({change.name: change.new for change in changes})
         names = sorted(new, key=lambda name: (new[name] is None, name))  # resets last, as in a plan
         return [Difference(name, old[name], new[name]) for name in names]
 
     @property
     def names(self) -> list[str]:
         """The settings whose value or schedule this write changed."""
-        planned = self.planned.values if self.planned else ()
-        return sorted({*planned, *(difference.name for difference in self.differences)})
+        names = {difference.name for difference in self.differences}
+        if self.planned:
+            names.update(self.planned.values)
+        return sorted(names)
 
     @property
     def changed_since(self) -> list[str]:
         """The settings in `names` whose value or schedule was changed again by a later entry."""
-        last = records.latest(self.names).items()
-        planned = records.plans(names=self.names, after_index=self.index)
-        later = {name for name, change in last if change.index > self.index}
-        return sorted(later.union(*(plan.values for plan in planned)))
+        last_changes = records.latest(self.names)
+        names = {name for name, change in last_changes.items() if change.index > self.index}
+        for record in records.plans(names=self.names, after_index=self.index):
+            names.update(record.values)
+        return sorted(names)
 
     def as_data(self) -> dict[str, Any]:
         """The fields that the API and --json output include for every write."""
-        return {"index": self.index or None, **Effects([], list(self.consequences)).as_data()}
+        effects = Effects([], list(self.consequences))
+        return {"index": self.index or None, **effects.as_data()}
 
 
 @hides_secrets
@@ -194,7 +200,8 @@ def _carry_out(plan: Writable, author: Author, consequences: Sequence[Consequenc
     """
     try:
         with delivery.recording_writes() as entries:
-            outcome = Outcome(plan.make(author).index, consequences)
+            answer = plan.make(author)
+        outcome = Outcome(answer.index, consequences)
     except AwaitingApprovalError as waiting:
         outcome = Outcome(waiting.number, consequences, waiting)
     except OutcomeUnknownError as error:
@@ -266,37 +273,39 @@ def earlier_outcome(
         effects = describe(Replay(outcome.index, outcome.names))
         return replace(outcome, consequences=effects.consequences)
     # An emergency change goes ahead even if its author has already filed a request for it.
-    if may_wait and not gate.is_emergency() and (number := gate.filed_as(str(request_id))):
+    if not may_wait or gate.is_emergency():
+        return None
+    if number := gate.find_filed_request(str(request_id)):
         return Outcome(number, waiting=AwaitingApprovalError(number), is_retry=True)
     return None
 
 
-def _coming_differences(plan: Plan) -> list[Difference]:
-    states = current_states(sorted(plan.values))
-    return [_coming_difference(plan, state) for state in states.values()]
+def _coming_differences(record: Plan) -> list[Difference]:
+    states = current_states(sorted(record.values))
+    return [_coming_difference(record, state) for state in states.values()]
 
 
-def _coming_difference(plan: Plan, state: SettingState) -> Difference:
+def _coming_difference(record: Plan, state: SettingState) -> Difference:
     """The value that a scheduled change will set, and the one it replaces or was edited from."""
     name = state.name
     old = state.text
-    new = plan.values[name]
-    if end := _awaited_end(plan, name):
+    new = record.values[name]
+    if end := _awaited_end(record, name):
         old = end.values[name]
     spans = timeline_of(state, get_node().clock()).changes
     for before, span in pairwise(spans):
-        if span.schedule_id == plan.schedule_id:
+        if span.schedule_id == record.schedule_id:
             old = before.state.text
             new = span.state.text
-    for row in plan.replaced:
+    for row in record.replaced:
         if name in row.values and not is_end(row):
             return Difference(name, row.values[name], new)
     return Difference(name, old, new)
 
 
-def _awaited_end(plan: Plan, name: str) -> Scheduled | None:
+def _awaited_end(record: Plan, name: str) -> Scheduled | None:
     """The end after which the new value takes effect, as it was before the change."""
-    ends = [row for row in plan.replaced if is_end(row) and name in row.values]
+    ends = [row for row in record.replaced if is_end(row) and name in row.values]
     # An edit of an interrupted value also replaces the end of that value, which comes later.
     later_ids = {end.interrupts.get(name) for end in ends}
     for end in ends:

@@ -27,7 +27,7 @@ def nested(plan: ChangePlan, present: Present) -> ChangePlan:
     states = [present.setting_state_of(name) for name in plan.names]
     if _only_moves_end(plan, states):
         return _as_edit(plan, states, present)
-    return _among(plan, states)
+    return _with_nesting(plan, states)
 
 
 def as_correction(interruption: ChangePlan, present: Present) -> ChangePlan | None:
@@ -41,9 +41,10 @@ def as_correction(interruption: ChangePlan, present: Present) -> ChangePlan | No
     if end is None or interruption.apply_at or is_edit or not interruption.nests:
         return None
     states = [present.setting_state_of(name) for name in interruption.names]
-    later_ends = {
-        state.name: state.end for state in states if state.end and state.end.at > end.timestamp()
-    }
+    later_ends = {}
+    for state in states:
+        if state.end and state.end.at > end.timestamp():
+            later_ends[state.name] = state.end
     if not later_ends:
         return None
     edit = _as_edit(replace(interruption, nests=False, encloses=()), states, present)
@@ -59,33 +60,39 @@ def as_correction(interruption: ChangePlan, present: Present) -> ChangePlan | No
     return replace(interruption, returns=returns)
 
 
-def _among(plan: ChangePlan, states: list[SettingState]) -> ChangePlan:
+def _with_nesting(plan: ChangePlan, states: list[SettingState]) -> ChangePlan:
+    """Set `nests` if the plan lies within a longer value, and `encloses` for the shorter ones."""
     start = plan.apply_at.timestamp() if plan.apply_at else 0.0
     end = plan.expires_at.timestamp() if plan.expires_at else 0.0
     replaced = plan.replaces if isinstance(plan, Replacement) else ()
-    periods = {
-        schedule_id: period
-        for state in states
-        for schedule_id, period in _periods(state).items()
-        if schedule_id not in replaced and period != (start, end)
-    }
-    nests = any(first <= start and end <= last for first, last in periods.values())
-    # Running values are not enclosed: a change that starts now replaces a running value that ends
-    # sooner, as a correction.
-    shorter = [
-        id_ for id_, (first, last) in periods.items() if first and start <= first and last <= end
-    ]
-    if not ((nests or shorter) and get_node().all_speak(NEST_VERSION)):
+    periods = {}
+    for state in states:
+        periods.update(_periods(state))
+
+    nests = False
+    shorter_ids = []
+    for schedule_id, (other_start, other_end) in periods.items():
+        if schedule_id in replaced or (other_start, other_end) == (start, end):
+            continue
+        if other_start <= start and end <= other_end:
+            nests = True
+        # Running values are not enclosed: a change that starts now replaces a running value that
+        # ends sooner, as a correction.
+        is_running = not other_start
+        if not is_running and start <= other_start and other_end <= end:
+            shorter_ids.append(schedule_id)
+    if not (nests or shorter_ids) or not get_node().all_speak(NEST_VERSION):
         return plan
-    return replace(plan, nests=plan.nests or nests, encloses=tuple(sorted(shorter)))
+    return replace(plan, nests=plan.nests or nests, encloses=tuple(sorted(shorter_ids)))
 
 
 def _periods(state: SettingState) -> dict[int, tuple[float, float]]:
     """The start and the end of each temporary value, by id. A running one starts at 0."""
-    running = {end.schedule_id: (0.0, end.at) for _value, end in state.running}
-    return running | {
-        plan.schedule_id: (plan.at, plan.until) for plan in state.planned if plan.until
-    }
+    periods = {end.schedule_id: (0.0, end.at) for _value, end in state.running}
+    for change in state.planned:
+        if change.until:
+            periods[change.schedule_id] = (change.at, change.until)
+    return periods
 
 
 def _only_moves_end(plan: ChangePlan, states: list[SettingState]) -> bool:
@@ -102,5 +109,5 @@ def _as_edit(plan: ChangePlan, states: list[SettingState], present: Present) -> 
     ids = {state.index for state in states}
     for row in present.schedule:
         if ids == {row.schedule_id} and row.values.keys() == {*plan.names}:
-            return _among(Replacement.of(plan, ids, reason_of(row.note)), states)
+            return _with_nesting(Replacement.of(plan, ids, reason_of(row.note)), states)
     return plan

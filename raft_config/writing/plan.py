@@ -46,9 +46,9 @@ from .command_builder import (
     with_conditions,
     with_former_names,
 )
-from .consequences import Effects, if_approval_needed
+from .consequences import Effects, approval_warnings
 from .differences import Difference, text_to_show
-from .earlier_state import compared_with
+from .earlier_state import adapt_for_undo
 from .files import store_contents
 from .from_python import PlanOptions, answer_of
 from .stored_change import StoredChange
@@ -134,8 +134,8 @@ class ChangePlan:
         """The part of the plan that changes the settings in `names`."""
         kept = frozenset(names)
 
-        def part(given: Mapping[str, T]) -> dict[str, T]:
-            return {name: value for name, value in given.items() if name in kept}
+        def part(by_name: Mapping[str, T]) -> dict[str, T]:
+            return {name: value for name, value in by_name.items() if name in kept}
 
         return replace(
             self,
@@ -159,15 +159,25 @@ class ChangePlan:
         """
         visible = declared() if user is None else permissions.viewable(user)
         changeable = declared() if user is None else permissions.changeable(user)
-        names = [name for name in self.names if name in visible]
-        fixed = {name for name in names if visible[name].is_from_environment}
-        forbidden = {name for name in names if name not in changeable} - fixed
+        allowed = set()
+        from_environment = set(self.from_environment)
+        forbidden = set(self.forbidden)
+        for name in self.names:
+            if name not in visible:
+                continue
+            if visible[name].is_from_environment:
+                from_environment.add(name)
+            elif name in changeable:
+                allowed.add(name)
+            else:
+                forbidden.add(name)
+        sees_unknown = user is None or permissions.views_all(user)
         return replace(
-            self.only({*names} - fixed - forbidden),
-            from_environment=tuple(sorted({*self.from_environment, *fixed} & visible.keys())),
-            forbidden=tuple(sorted({*self.forbidden, *forbidden} & visible.keys())),
+            self.only(allowed),
+            from_environment=tuple(sorted(from_environment & visible.keys())),
+            forbidden=tuple(sorted(forbidden & visible.keys())),
             unchanged=tuple(name for name in self.unchanged if name in visible),
-            unknown=self.unknown if user is None or permissions.views_all(user) else (),
+            unknown=self.unknown if sees_unknown else (),
         )
 
     # -- previewing
@@ -183,8 +193,8 @@ class ChangePlan:
         A warning that a user does not exist is given only if `reader` may see users, or is None.
         """
         try:
-            whole, kept = self._with_kept_conditions(only_plain=True)
-            texts = {name: text_to_show(name, value) for name, value in whole.items()}
+            complete_values, kept = self._with_kept_conditions(only_plain=True)
+            texts = {name: text_to_show(name, value) for name, value in complete_values.items()}
             return self.effects_with(Encoded(texts, kept), present or Present(), reader, wording)
         except Exception as error:
             if not self.stops:
@@ -194,32 +204,41 @@ class ChangePlan:
             return Effects([], [])
 
     def effects_with(
-        self, made: Encoded, present: Present, reader: Any = None, wording: Wording = PLAIN
+        self, encoding: Encoded, present: Present, reader: Any = None, wording: Wording = PLAIN
     ) -> Effects:
         """Like `effects`, for values that are encoded already."""
-        texts, kept = dict(made.texts), made.kept
-        texts |= {name: rollout.added_to(texts[name]) for name, rollout in self.rollouts.items()}
-        texts |= {**self.texts, **{name: value.text for name, value in self.unreadable.items()}}
-        # Checking conditions queries the site's database, which may be down in an emergency.
-        typed = () if self.stops else self.names if self.texts else self.values.keys() - kept
+        texts = dict(encoding.texts)
+        for name, rollout in self.rollouts.items():
+            texts[name] = rollout.added_to(texts[name])
+        texts.update(self.texts)
+        for name, unreadable in self.unreadable.items():
+            texts[name] = unreadable.text
+        typed: Collection[str]
+        if self.stops:
+            # Checking conditions queries the site's database, which may be down in an emergency.
+            typed = ()
+        elif self.texts:
+            typed = self.names
+        else:
+            typed = self.values.keys() - encoding.kept
         effects = effects_of(
             self._command_for(texts),
             present,
-            kept_conditions=self._names_that_keep_conditions(made, present),
+            kept_conditions=self._names_that_keep_conditions(encoding, present),
             typed_conditions=typed,
             reader=reader,
             wording=wording,
         )
-        return compared_with(self.earlier, effects, wording)
+        return adapt_for_undo(self.earlier, effects, wording)
 
-    def _names_that_keep_conditions(self, made: Encoded, _present: Present) -> Collection[str]:
-        return made.kept
+    def _names_that_keep_conditions(self, encoding: Encoded, _present: Present) -> Collection[str]:
+        return encoding.kept
 
     def dry_run(self, reader: Any = None) -> Effects:
         """Like `effects`, but also warns if the change would become a request for approval."""
         differences, consequences = self.effects(reader)
         changed = () if self.stops else (*self.values, *self.reset, *self.texts)
-        return Effects(differences, consequences + if_approval_needed(changed, self.switch))
+        return Effects(differences, consequences + approval_warnings(changed, self.switch))
 
     def differences(self) -> list[Difference]:
         """What the change will find on this node, and what it would store in its place."""
@@ -243,17 +262,19 @@ class ChangePlan:
         period(self.apply_at, self.expires_at, is_retry=author.request_id is not None)
         seconds = author.timeout_seconds
         while True:
-            made = self.encoded()
-            store_contents(made.texts.values(), lambda part: delivery.submit(part, seconds))
-            names = {*made.texts, *self.reset}
+            encoding = self.encoded()
+            store_contents(encoding.texts.values(), lambda part: delivery.submit(part, seconds))
+            names = {*encoding.texts, *self.reset}
             is_temporary = self.expires_at is not None
             if move := move_needed(names, author.user, self.switch, is_temporary=is_temporary):
                 delivery.submit(move, seconds)
-            only_kept = expectations(made.kept).keys() - expectations(self.expected)
+            # These are expected only because they keep their conditions; the caller did not ask.
+            only_kept = expectations(encoding.kept).keys() - expectations(self.expected)
             try:
-                return delivery.submit(self.command(author, made), seconds, summary=self.summary)
+                command = self.command(author, encoding)
+                return delivery.submit(command, seconds, summary=self.summary)
             except ConflictError as error:
-                if not {*error.names} <= only_kept:
+                if not only_kept.issuperset(error.names):
                     # A value may be stored under a former name, which the caller does not know.
                     changed = {present_names().get(name, name): None for name in error.names}
                     raise ConflictError(tuple(changed)) from None
@@ -306,11 +327,12 @@ class ChangePlan:
         That is the case for an immediate, permanent change without conditions, to settings that
         have nothing scheduled.
         """
-        names, has_times = self.names, self.apply_at or self.expires_at
+        names = self.names
+        has_times = self.apply_at or self.expires_at
         if not (has_times or involves_conditions(self.values, names) or may_be_scheduled(names)):
             return None
-        made = Encoded({}, {}) if self.stops else self.encoded()
-        return lambda: self.effects_with(made, Present(latest().stored))
+        encoding = Encoded({}, {}) if self.stops else self.encoded()
+        return lambda: self.effects_with(encoding, Present(latest().stored))
 
     @hides_secrets
     def validate(self) -> None:
@@ -328,33 +350,44 @@ class ChangePlan:
         require_room(self.values)
         self.require_readable()
         self._refuse_if_switched_off()
-        whole, kept = self._with_kept_conditions()
-        return Encoded(dict(self.texts) or encoded(whole, self.reset, self.switch), kept)
+        complete_values, kept = self._with_kept_conditions()
+        if self.texts:
+            return Encoded(dict(self.texts), kept)
+        return Encoded(encoded(complete_values, self.reset, self.switch), kept)
 
-    def command(self, author: Author, made: Encoded) -> Command:
+    def command(self, author: Author, encoding: Encoded) -> Command:
         """Build the command, using the names that the settings are currently stored under."""
-        texts = dict(made.texts)
+        texts = dict(encoding.texts)
         for name, rollout in self.rollouts.items():
-            id_ = rollout.id or _rollout_id(author.id, name)
-            texts[name] = replace(rollout, id=id_).added_to(texts[name])
+            rollout_id = rollout.id or _rollout_id(author.id, name)
+            texts[name] = replace(rollout, id=rollout_id).added_to(texts[name])
         # A temporary change does not reset former names: their values apply again when it ends.
-        replaced = () if self.expires_at is not None else texts
+        replaced = () if self.expires_at is not None else tuple(texts)
+        if self._runs_rollout:
+            texts[ROLLOUTS] = "true"
         return replace(
-            self._command_for(texts | ({ROLLOUTS: "true"} if self._runs_rollout else {})),
+            self._command_for(texts),
             request_id=author.id,
             reset=with_former_names(replaced, self.reset),
-            expected={**expectations(made.kept), **expectations(self.expected)},
+            expected={**expectations(encoding.kept), **expectations(self.expected)},
             note=author.note(),
         )
 
     def _command_for(self, texts: Mapping[str, str]) -> Command:
         """The part of the command that the real write and its trial have in common."""
         start, end = period(self.apply_at, self.expires_at, is_retry=True)
-        command = Command(
-            "", texts, self.reset, apply_at=start, expires_at=end, switch=dict(self.switch)
+        return Command(
+            request_id="",
+            values=texts,
+            reset=self.reset,
+            apply_at=start,
+            expires_at=end,
+            switch=dict(self.switch),
+            nests=self.nests,
+            encloses=self.encloses,
+            resumes=dict(self.resumes),
+            returns=dict(self.returns),
         )
-        command = replace(command, nests=self.nests, encloses=self.encloses)
-        return replace(command, resumes=dict(self.resumes), returns=dict(self.returns))
 
     @property
     def _runs_rollout(self) -> bool:
@@ -371,15 +404,16 @@ class ChangePlan:
         self, *, only_plain: bool = False
     ) -> tuple[dict[str, Any], dict[str, int]]:
         """Apply `with_conditions`, except to roll-outs, which have their conditions and salt."""
-        values = {
-            name: value
-            for name, value in self.values.items()
-            if name not in self.rollouts and not (only_plain and isinstance(value, Conditional))
-        }
-        if not (values and (self.apply_at or involves_conditions(values, self.reset))):
-            return dict(self.values), {}
-        whole, kept = with_conditions(values, self.apply_at.timestamp() if self.apply_at else None)
-        return {**self.values, **whole}, kept
+        values = {}
+        for name, value in self.values.items():
+            is_skipped = name in self.rollouts or (only_plain and isinstance(value, Conditional))
+            if not is_skipped:
+                values[name] = value
+        if values and (self.apply_at or involves_conditions(values, self.reset)):
+            starts_at = self.apply_at.timestamp() if self.apply_at else None
+            complete_values, kept = with_conditions(values, starts_at)
+            return {**self.values, **complete_values}, kept
+        return dict(self.values), {}
 
     def _refuse_if_switched_off(self) -> None:
         names = [name for name in (*self.values, *self.texts) if name in declared()]
@@ -411,9 +445,12 @@ def plan_fields(plan: ChangePlan) -> dict[str, Any]:
 
 def propose_plan(make_plan: Callable[[], ChangePlan], options: PlanOptions) -> Answer:
     """Make a change from Python, at the times that the options give."""
-    given: dict[str, Any] = dict(options)
-    times = {key: given.pop(key) for key in given.keys() & {"apply_at", "expires_at"}}
-    return answer_of(lambda: replace(make_plan(), **times), Author(**given))
+    author_options: dict[str, Any] = dict(options)
+    times = {}
+    for key in ("apply_at", "expires_at"):
+        if key in author_options:
+            times[key] = author_options.pop(key)
+    return answer_of(lambda: replace(make_plan(), **times), Author(**author_options))
 
 
 def _rollout_id(request_id: str, name: str) -> str:

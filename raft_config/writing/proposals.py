@@ -65,8 +65,8 @@ def compare_and_set(name: str, old_value: Any, new_value: Any, options: PlanOpti
         # A retry: the first attempt has already compared the values.
         if earlier_answer(options.get("request_id")):
             return ChangePlan({name: new_value})
-        found, index = read_latest(name, options.get("timeout_seconds"))
-        if plain_value(found) != plain_value(old_value):
+        current_value, index = read_latest(name, options.get("timeout_seconds"))
+        if plain_value(current_value) != plain_value(old_value):
             raise ConflictError((name,))
         return ChangePlan({name: new_value}, expected={name: index})
 

@@ -38,13 +38,15 @@ class Replay:
     names: Collection[str]
 
     def effects(self, reader: Any = None, wording: Wording = PLAIN) -> Effects:
-        names = {*self.names} & {*(declared() if reader is None else permissions.viewable(reader))}
-        command, planned = self._command(), records.plan_at(self.index)
+        visible = declared() if reader is None else permissions.viewable(reader)
+        names = set(self.names) & set(visible)
+        command = self._command()
+        record = records.plan_at(self.index)
         if not (names and isinstance(command, Command | CancelSchedule)):
             return Effects([], if_muted())
         present = Present.of(StateBeforeEntry(self.index).state)
         if isinstance(command, CancelSchedule):
-            texts = {name: planned.values[name] for name in names} if planned else {}
+            texts = {name: record.values[name] for name in names} if record else {}
             return effects_of_cancelling(command.schedule_id, texts, present, wording)
         values = {name: text for name, text in command.values.items() if name in names}
         kept = {name for name, text in values.items() if present.has_conditions_of(name, text)}
@@ -54,7 +56,7 @@ class Replay:
             expected={},
             reset=tuple(names.intersection(command.reset)),
             switch={name: off for name, off in command.switch.items() if name in names},
-            apply_at=planned.apply_at if planned else None,  # an approval may come after the start
+            apply_at=record.apply_at if record else None,  # an approval may come after the start
         )
         typed = values.keys() - kept
         return effects_of(
@@ -69,7 +71,8 @@ class Replay:
     def _command(self) -> AnyCommand | None:
         """The entry's command or, for an approval, the requested one. None if it was compacted."""
         alias = records.database()
-        for row in Change.objects.using(alias).filter(index=self.index, name=REQUEST):
-            return ChangeRequest.from_text(str(row.new_text)).command
+        request_rows = list(Change.objects.using(alias).filter(index=self.index, name=REQUEST))
+        if request_rows:
+            return ChangeRequest.from_text(str(request_rows[0].new_text)).command
         entries = DatabaseLog(alias).entries(self.index, max_entries=1, max_bytes=0)
         return decode_command(entries[0].command) if entries else None

@@ -29,7 +29,7 @@ def replicate(
     `apply` raised, and otherwise as `config.set` does. After OutcomeUnknownError, try again with
     the same `request_id`: the command takes effect once.
     """
-    _declared(machine)
+    _require_machine(machine)
     try:
         text = json.dumps(command, allow_nan=False, ensure_ascii=False, separators=(",", ":"))
     except (TypeError, ValueError) as error:
@@ -41,10 +41,10 @@ def replicate(
     wait_for_callbacks(
         get_config().write_timeout_seconds if timeout_seconds is None else timeout_seconds
     )
-    found: dict[str, Any] = json.loads(answer.result) if answer.result else {"returned": None}
-    if "raised" in found:
-        raise CommandFailedError(machine, found["raised"])
-    return found["returned"]
+    result: dict[str, Any] = json.loads(answer.result) if answer.result else {"returned": None}
+    if "raised" in result:
+        raise CommandFailedError(machine, result["raised"])
+    return result["returned"]
 
 
 def state_of(
@@ -55,15 +55,15 @@ def state_of(
     Changing its attributes changes nothing else. With `consistency="linearizable"`, this node first
     applies every command that any node has acknowledged; that raises as `config.read` does.
     """
-    found = _declared(machine)
+    registered = _require_machine(machine)
     if consistency not in CONSISTENCIES:
         raise ValueError(f"consistency is one of {CONSISTENCIES}, not {consistency!r}")
     if consistency == "linearizable":
         catch_up(timeout_seconds)
-    return found.load()
+    return registered.load()
 
 
-def _declared(name: str) -> Machine:
+def _require_machine(name: str) -> Machine:
     known = names_of_machines()
     if name in known and (machine := machine_named(name)):
         return machine

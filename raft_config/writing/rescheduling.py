@@ -47,11 +47,11 @@ class Rescheduling(Replacement):
         return ChangePlan.only(replace(self, removed=removed), names)
 
     def effects_with(
-        self, made: Encoded, present: Present, reader: Any = None, wording: Wording = PLAIN
+        self, encoding: Encoded, present: Present, reader: Any = None, wording: Wording = PLAIN
     ) -> Effects:
         rows = {schedule_id: change.row for schedule_id, change in self.removed.items()}
         rescheduled = replace(present.whole, scheduled=present.whole.scheduled | rows)
-        return super().effects_with(made, Present.of(rescheduled), reader, wording)
+        return super().effects_with(encoding, Present.of(rescheduled), reader, wording)
 
     def validate(self) -> None:
         super().validate()

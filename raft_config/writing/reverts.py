@@ -20,7 +20,7 @@ from ..live.setting_state import SettingState, before_and_after, setting_state_o
 from ..node.node import get_node
 from ..schema import SchemaError, declared
 from ..state_machine import NEST_VERSION, is_end
-from .consequences import Consequence, ConsequenceKind, Effects, of_timeline
+from .consequences import Consequence, ConsequenceKind, Effects, timeline_consequence
 from .differences import text_to_show
 from .earlier_state import StateBeforeEntry
 from .plan import ChangePlan, Encoded, Unreadable, plan_fields
@@ -34,34 +34,38 @@ class Restoration(ChangePlan):
     index: int = 0
 
     def effects_with(
-        self, made: Encoded, present: Present, reader: Any = None, wording: Wording = PLAIN
+        self, encoding: Encoded, present: Present, reader: Any = None, wording: Wording = PLAIN
     ) -> Effects:
         """Also warn of each change that was scheduled after `index`."""
-        differences, consequences = super().effects_with(made, present, reader, wording)
+        differences, consequences = super().effects_with(encoding, present, reader, wording)
         visible = declared() if reader is None else permissions.viewable(reader)
-        for name in sorted({name for row in present.schedule for name in row.values} & {*visible}):
+        scheduled_names = {name for row in present.schedule for name in row.values}
+        for name in sorted(scheduled_names.intersection(visible)):
             state = present.setting_state_of(name)
-            if any(plan.schedule_id > self.index for plan in state.planned):
-                text = _("A restore does not cancel what was scheduled for %(name)s since.")
-                facts = {"name": wording.name(name)}
-                consequences.append(
-                    Consequence(ConsequenceKind.STILL_SCHEDULED, name, text % facts)
-                )
-                if name not in self.names:
-                    consequences.append(of_timeline(timeline_of(state, time.time()), wording))
+            if not any(change.schedule_id > self.index for change in state.planned):
+                continue
+            text = _("A restore does not cancel what was scheduled for %(name)s since.")
+            text %= {"name": wording.name(name)}
+            consequences.append(Consequence(ConsequenceKind.STILL_SCHEDULED, name, text))
+            if name not in self.names:
+                timeline = timeline_of(state, time.time())
+                consequences.append(timeline_consequence(timeline, wording))
         return Effects(differences, consequences)
 
 
 def plan_revert(index: int, earlier: StateBeforeEntry | None = None) -> ChangePlan:
     """Return the plan that reverts the entry at `index`. Raises HistoryUnavailableError."""
     earlier = earlier or StateBeforeEntry(index)
-    made, present = earlier.made, earlier.present
-    texts, reset, expected = records.undoing(index, made)
-    for old, new in map(before_and_after, made):
-        name, is_same = old.name, old.is_off == new.is_off and old.text == present.text_of(old.name)
+    present = earlier.present
+    texts, reset, expected = records.undoing(index, earlier.made)
+    for change in earlier.made:
+        old, new = before_and_after(change)
+        name = old.name
+        is_same = old.is_off == new.is_off and old.text == present.text_of(name)
         if is_same and old.text and earlier.ends_of(name) != present.ends_of(name):
             # The value is the same, but the entry removed or added its end.
-            texts[name], expected[name] = old.text, present.index_of(name)
+            texts[name] = old.text
+            expected[name] = present.index_of(name)
     successors = _successors_of_expired(texts, earlier)
     for name, successor in successors.items():
         del texts[name]
@@ -71,22 +75,30 @@ def plan_revert(index: int, earlier: StateBeforeEntry | None = None) -> ChangePl
             reset += (name,)
         else:
             texts[name] = successor.text
-    plan = _going_back(texts, reset, expected)
-    # Undoing a change neither switches off nor resumes, and undoing a switch changes no value.
-    switched = {
-        old.name: old.value_text == new.value_text
-        for old, new in map(before_and_after, made)
-        if old.is_off != new.is_off
-    }
-    only_switched = {name for name, has_same_value in switched.items() if has_same_value}
-    switch = {name: off for name, off in plan.switch.items() if name in switched}
-    plan = replace(plan.only({*plan.names} - only_switched), switch=switch, expected=plan.expected)
-    ends = {name: successor.end_id for name, successor in successors.items()}
-    plan = _with_ends(plan.only(plan.names), earlier, ends)
+    plan = _plan_old_values(texts, reset, expected)
+    plan = _limit_to_what_changed(plan, earlier.made)
+    end_ids = {name: successor.end_id for name, successor in successors.items()}
+    plan = _with_ends(plan, earlier, end_ids)
     later = changed_since(plan.expected, index)
     # The end of an expired value has left the schedule, so its earlier timeline is not known.
     compared = set(plan.names).difference(later, successors)
     return replace(plan, changed_since=later, earlier=earlier.timelines(compared))
+
+
+def _limit_to_what_changed(plan: ChangePlan, changes: list[records.Change]) -> ChangePlan:
+    """Undoing a change neither switches off nor resumes, and undoing a switch changes no value."""
+    switched = set()
+    only_switched = set()
+    for change in changes:
+        old, new = before_and_after(change)
+        if old.is_off != new.is_off:
+            switched.add(old.name)
+            if old.value_text == new.value_text:
+                only_switched.add(old.name)
+    switch = {name: off for name, off in plan.switch.items() if name in switched}
+    value_changes = plan.only(set(plan.names) - only_switched)
+    limited = replace(value_changes, switch=switch, expected=plan.expected)
+    return limited.only(limited.names)  # drops the expected indexes of all other settings
 
 
 class _Successor(NamedTuple):
@@ -124,11 +136,11 @@ def _successors_of_expired(
 
 def _was_kept_for_good(old: SettingState, index: int) -> bool:
     """Whether the value was permanent, because its end was cancelled before `index`."""
-    for plan in records.plans(names=[old.name], before_index=index):
-        is_cancelled_start = plan.is_cancelled and plan.apply_at
-        has_value = state_in(old.name, plan.values[old.name]).has_value_of(old)
-        if plan.expires_at and has_value and not is_cancelled_start:
-            return plan.is_cancelled
+    for record in records.plans(names=[old.name], before_index=index):
+        is_cancelled_start = record.is_cancelled and record.apply_at
+        has_value = state_in(old.name, record.values[old.name]).has_value_of(old)
+        if record.expires_at and has_value and not is_cancelled_start:
+            return record.is_cancelled
     return False
 
 
@@ -140,7 +152,9 @@ def changed_since(names: Collection[str], index: int) -> tuple[str, ...]:
 
 def plan_restore(index: int) -> ChangePlan:
     """Return the plan that restores all values as of `index`. Raises like `plan_revert`."""
-    plan = _with_ends(_going_back(*records.restoring(index)), StateBeforeEntry(index + 1), {})
+    texts, reset, expected = records.restoring(index)
+    plan = _plan_old_values(texts, reset, expected)
+    plan = _with_ends(plan, StateBeforeEntry(index + 1), known_ends={})
     return Restoration(**plan_fields(plan), index=index)
 
 
@@ -164,23 +178,29 @@ def _with_ends(
     return replace(plan, resumes=resumes) if is_one_entry else plan
 
 
-def _going_back(
+def _plan_old_values(
     texts: records.Texts, reset: tuple[str, ...], expected: dict[str, int]
 ) -> ChangePlan:
     """A plan that restores old values. A roll-out comes back paused, with its guard."""
-    settings, loaded = declared(), latest()
+    settings = declared()
+    loaded = latest()
     values: dict[str, Any] = {}
     unreadable: dict[str, Unreadable] = {}
     switch: dict[str, bool] = {}
     rollouts: dict[str, Rollout] = {}
     resets = []
-    for name in filter(settings.__contains__, (*texts, *reset)):
-        then, now = state_in(name, texts.get(name)), setting_state_of(name, loaded.stored)
-        if then.is_off != now.is_off:
-            switch[name] = then.is_off
-        if (then.is_off or now.is_off) and then.value_text == now.value_text:
+    unknown = []
+    for name in (*texts, *reset):
+        if name not in settings:
+            unknown.append(name)
             continue
-        if then.is_default:
+        old = state_in(name, texts.get(name))
+        current = setting_state_of(name, loaded.stored)
+        if old.is_off != current.is_off:
+            switch[name] = old.is_off
+        if (old.is_off or current.is_off) and old.value_text == current.value_text:
+            continue
+        if old.is_default:
             resets.append(name)
             continue
         try:
@@ -188,11 +208,17 @@ def _going_back(
         except SchemaError as error:
             unreadable[name] = Unreadable(texts[name], error)
             continue
-        if then.rollout and not settings[name].secret:
+        if old.rollout and not settings[name].secret:
             # Restore the roll-out paused, or it would advance to everybody again. Clearing its id
             # restarts its counts.
-            rollouts[name] = replace(then.rollout, id="", is_paused=True)
-    unknown = tuple(name for name in (*texts, *reset) if name not in settings)
-    plan = ChangePlan(values, tuple(resets), expected=expected, unreadable=unreadable)
-    plan = replace(plan, unknown=unknown, switch=switch, rollouts=rollouts)
+            rollouts[name] = replace(old.rollout, id="", is_paused=True)
+    plan = ChangePlan(
+        values,
+        reset=tuple(resets),
+        unknown=tuple(unknown),
+        expected=expected,
+        unreadable=unreadable,
+        switch=switch,
+        rollouts=rollouts,
+    )
     return plan.only(plan.names)

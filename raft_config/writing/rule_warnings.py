@@ -51,11 +51,19 @@ def item_warnings(state: SettingState, wording: Wording) -> list[str]:
     setting = state.setting
     if setting is None or setting.kind_name != "list" or setting.is_secret:
         return []
-    lists = (state.value, *(value for _condition, value in state.cases))
-    strangers = [item for items in lists for item in setting.items.strangers(items or ())]
+    lists = [state.value, *(value for _condition, value in state.cases)]
+    mismatched: list[Any] = []
+    for items in lists:
+        mismatched += setting.items.strangers(items or ())
+    if not mismatched:
+        return []
     text = _("%(name)s: the default has items of type %(kind)s, but these are not: %(items)s.")
-    facts = {"name": wording.name(state.name), "kind": setting.items.kind}
-    return [text % {**facts, "items": wording.value(setting, strangers)}] if strangers else []
+    facts = {
+        "name": wording.name(state.name),
+        "kind": setting.items.kind,
+        "items": wording.value(setting, mismatched),
+    }
+    return [text % facts]
 
 
 def rules_matter(value: Any) -> bool:

@@ -40,8 +40,8 @@ from ..state_machine import (
 from . import delivery
 from .change_effects import effects_of_cancelling
 from .command_builder import Author, changeable_setting, check_together
-from .consequences import Effects, if_approval_needed
-from .earlier_state import compared_with
+from .consequences import Effects, approval_warnings
+from .earlier_state import adapt_for_undo
 from .from_python import Options, answer_of
 from .gate import WITHOUT_APPROVAL
 from .outcomes import Writable
@@ -78,11 +78,11 @@ class Cancellation(Writable):
         self, _reader: Any = None, wording: Wording = PLAIN, present: Present | None = None
     ) -> Effects:
         effects = effects_of_cancelling(self.schedule_id, self.texts, present or Present(), wording)
-        return compared_with(self.earlier, effects, wording)
+        return adapt_for_undo(self.earlier, effects, wording)
 
     def dry_run(self, _reader: Any = None) -> Effects:
         differences, consequences = self.effects()
-        return Effects(differences, consequences + if_approval_needed(self.names, {}))
+        return Effects(differences, consequences + approval_warnings(self.names, {}))
 
     def validate(self) -> None:
         if not self.texts:
@@ -125,11 +125,13 @@ class Replacement(ChangePlan):
     @hides_secrets
     def make(self, author: Author) -> Answer:
         """Raises NotPendingError if a replaced change was applied or cancelled in the meantime."""
-        try:
-            is_kept = self.reason and not author.comment
+        plan = self
+        if self.reason and not author.comment:
             # Pass the old comment as the summary, because a request for approval needs a new
             # reason.
-            return ChangePlan.make(replace(self, summary=self.reason) if is_kept else self, author)
+            plan = replace(self, summary=self.reason)
+        try:
+            return ChangePlan.make(plan, author)
         except ConflictError as error:
             if error.names != (NOT_PENDING,):
                 raise
@@ -164,8 +166,10 @@ def find_scheduled(schedule_id: int) -> Scheduled:
 
 def plan_cancel(schedule_id: int) -> Cancellation:
     """Plan to cancel a scheduled change or an end, even if this node does not know it yet."""
-    found = (row.values for row in history.scheduled() if row.schedule_id == schedule_id)
-    return Cancellation(schedule_id, next(found, {}))
+    for row in history.scheduled():
+        if row.schedule_id == schedule_id:
+            return Cancellation(schedule_id, row.values)
+    return Cancellation(schedule_id, {})
 
 
 def plan_keep(schedule_id: int) -> Cancellation:
@@ -175,13 +179,14 @@ def plan_keep(schedule_id: int) -> Cancellation:
 
 def plan_end(schedule_id: int) -> ChangePlan:
     """Plan to end a temporary value now instead of at its end time. Raises like `plan_keep`."""
-    loaded, row = latest(), _find_end(schedule_id)  # in this order: see `_expected`
+    loaded = latest()  # before the end is read: see `_expected`
+    row = _find_end(schedule_id)
     pending = {other.schedule_id for other in history.scheduled()}
     plan = replace(
-        plan_of_texts(row.values),
+        plan_from_texts(row.values),
         expected=_expected(row, loaded),
         nests=_is_interrupted(row),
-        resumes={name: id_ for name, id_ in row.interrupts.items() if id_ in pending},
+        resumes={name: end_id for name, end_id in row.interrupts.items() if end_id in pending},
         summary=_("Ended early."),
     )
     # Remove the end only if the value is interrupted. Otherwise the end stays in the schedule
@@ -199,25 +204,31 @@ def plan_edit(
     expires_at: datetime | EllipsisType | None = ...,
 ) -> Replacement:
     """Return the plan for `edit_schedule`. Raises NotPendingError, InvalidCommandError."""
-    loaded, row, values = latest(), find_scheduled(schedule_id), values or {}
+    loaded = latest()  # before the row is read: see `_expected`
+    row = find_scheduled(schedule_id)
     start, end = planned_times(row)
-    start, end = start if apply_at is ... else apply_at, end if expires_at is ... else expires_at
-    if is_end(row) and start:
+    if apply_at is not ...:
+        start = apply_at
+    if expires_at is not ...:
+        end = expires_at
+    is_running = is_end(row)
+    if is_running and start:
         raise InvalidCommandError(noop("This value is in force already, so it has no start."))
-    plan = plan_of_states(planned_states(row), start, end, values, reset)
-    is_interrupted = is_end(row) and _is_interrupted(row)
-    plan = replace(
-        plan,
-        expected=_expected(row, loaded) if is_end(row) else {},
-        nests=is_interrupted or bool(end and row.interrupts),
-    )
+
+    plan = plan_from_states(planned_states(row), start, end, values, reset)
+    is_interrupted = is_running and _is_interrupted(row)
+    still_interrupts = bool(end and row.interrupts)
+    plan = replace(plan, nests=is_interrupted or still_interrupts)
+    if is_running:
+        plan = replace(plan, expected=_expected(row, loaded))
     # If the value becomes permanent, its end can stay in the schedule, as in `plan_end`.
-    is_kept = is_end(row) and not (end or is_interrupted)
-    return Replacement.of(plan, [] if is_kept else [schedule_id], reason_of(row.note))
+    keeps_row = is_running and not end and not is_interrupted
+    replaces = [] if keeps_row else [schedule_id]
+    return Replacement.of(plan, replaces, reason_of(row.note))
 
 
 @hides_secrets
-def plan_of_states(
+def plan_from_states(
     states: Mapping[str, SettingState],
     start: datetime | None,
     end: datetime | None,
@@ -225,15 +236,17 @@ def plan_of_states(
     reset: Collection[str] = (),
 ) -> ChangePlan:
     """A plan with the values of `states`, except for those in `values` and `reset`."""
-    new = {name: _edited(states.get(name), value) for name, value in (values or {}).items()}
-    resets = {*reset, *(name for name in states.keys() - new.keys() if states[name].is_default)}
-    for name in states.keys() - new.keys() - resets:
-        new[name] = _edited(states[name], _kept_value(states[name]))
+    values = values or {}
+    new_values = {name: _edited(states.get(name), value) for name, value in values.items()}
+    unedited = states.keys() - values.keys()
+    resets = {*reset, *(name for name in unedited if states[name].is_default)}
+    for name in unedited - resets:
+        new_values[name] = _edited(states[name], _kept_value(states[name]))
     if end:  # a reset cannot be temporary, so set the default as an explicit value
-        new |= {
-            name: _edited(state_in(name, None), changeable_setting(name).default) for name in resets
-        }
-    return ChangePlan(new, () if end else tuple(sorted(resets)), apply_at=start, expires_at=end)
+        for name in resets:
+            new_values[name] = _edited(state_in(name, None), changeable_setting(name).default)
+        resets = set()
+    return ChangePlan(new_values, tuple(sorted(resets)), apply_at=start, expires_at=end)
 
 
 def reason_of(note: Note) -> str:
@@ -244,20 +257,21 @@ def reason_of(note: Note) -> str:
 
 def planned_times(row: Scheduled) -> tuple[datetime | None, datetime | None]:
     """The start and end times of a scheduled change. A running temporary value has no start."""
-    start, end = (None, row.apply_at) if is_end(row) else (row.apply_at, row.expires_at)
-    return datetime_of(start), datetime_of(end)
+    if is_end(row):
+        return None, datetime_of(row.apply_at)
+    return datetime_of(row.apply_at), datetime_of(row.expires_at)
 
 
 def planned_states(row: Scheduled) -> dict[str, SettingState]:
     """The values that a scheduled change will set or, for an end, the running temporary values."""
-    if is_end(row):
-        return {
-            name: value
-            for name, state in current_states(row.values).items()
-            for value, end in state.running
-            if end.schedule_id == row.schedule_id
-        }
-    return {name: state_in(name, text) for name, text in row.values.items()}
+    if not is_end(row):
+        return {name: state_in(name, text) for name, text in row.values.items()}
+    running = {}
+    for name, state in current_states(row.values).items():
+        for temporary, end in state.running:
+            if end.schedule_id == row.schedule_id:
+                running[name] = temporary
+    return running
 
 
 def _expected(end: Scheduled, loaded: Loaded) -> dict[str, int]:
@@ -288,14 +302,16 @@ def _kept_value(state: SettingState) -> Any:
     return state.value
 
 
-def _edited(planned: SettingState | None, value: Any) -> Any:
+def _edited(state: SettingState | None, value: Any) -> Any:
     """Give a plain value the conditions of the scheduled value, not the setting's current ones."""
-    if planned is None or isinstance(value, Conditional) or changeable_setting(planned.name).secret:
+    if state is None or isinstance(value, Conditional) or changeable_setting(state.name).secret:
         return value
-    return replace(planned.conditional or Conditional(value), value=value)
+    if state.conditional:
+        return replace(state.conditional, value=value)
+    return Conditional(value)
 
 
-def plan_of_texts(texts: Mapping[str, str | None]) -> ChangePlan:
+def plan_from_texts(texts: Mapping[str, str | None]) -> ChangePlan:
     values = {name: text for name, text in texts.items() if text is not None}
     return ChangePlan({}, tuple(sorted(texts.keys() - values)), texts=values)
 
@@ -335,26 +351,28 @@ def edit_schedule(
 ) -> Answer:
     """Replace a scheduled change, or a running temporary value, in one change.
 
-    What is not given stays as planned, the comment too. `apply_at=None` makes the change now, and
+    What is not given stays as it was, the comment too. `apply_at=None` makes the change now, and
     `expires_at=None` makes it permanent. The index of the answer is the new `schedule_id`. It takes
     the options of `cancel_schedule`, and raises as that does.
     """
-    return _up_to_date(
+    return _catch_up_and_write(
         lambda: plan_edit(schedule_id, values, apply_at=apply_at, expires_at=expires_at), options
     )
 
 
 def end_now(schedule_id: int, **options: Unpack[Options]) -> Answer:
     """End a running temporary value: the earlier one returns at once. Like `cancel_schedule`."""
-    return _up_to_date(lambda: plan_end(schedule_id), options)
+    return _catch_up_and_write(lambda: plan_end(schedule_id), options)
 
 
 def keep_for_good(schedule_id: int, **options: Unpack[Options]) -> Answer:
     """Make a running temporary value permanent. Like `cancel_schedule`."""
-    return _up_to_date(lambda: plan_keep(schedule_id), options)
+    return _catch_up_and_write(lambda: plan_keep(schedule_id), options)
 
 
-def _up_to_date(make_plan: Callable[[], ChangePlan | Cancellation], options: Options) -> Answer:
+def _catch_up_and_write(
+    make_plan: Callable[[], ChangePlan | Cancellation], options: Options
+) -> Answer:
     """Catch up before writing: the change may have been scheduled on another node just now."""
     delivery.catch_up(options.get("timeout_seconds"))
     return answer_of(make_plan, Author(**options))

@@ -19,25 +19,27 @@ def outdated_among(requests: Sequence[ChangeRequest]) -> dict[int, str]:
     """
     if not requests:
         return {}
-    loaded, oldest = latest(), history.oldest_index()
-    last = history.latest({name for request in requests for name in request.names})
-    cancels = any(map(_removed_by, requests))
-    scheduled = {schedule.schedule_id for schedule in history.scheduled()} if cancels else set()
+    loaded = latest()
+    oldest = history.oldest_index()
+    last_changes = history.latest({name for request in requests for name in request.names})
+    scheduled_ids = set()
+    if any(_removed_by(request) for request in requests):
+        scheduled_ids = {row.schedule_id for row in history.scheduled()}
 
     def reason(request: ChangeRequest) -> str:
         for name in request.names:
             if name not in declared():
                 return _("%s is not declared on this node.") % name
-            change, set_at = last.get(name), loaded.index_of(name)
+            change = last_changes.get(name)
+            set_at = loaded.index_of(name)
             if change and change.index > request.number:
                 facts = {"name": label_of(name), "user": change.note.user or change.note.origin}
                 return _("%(name)s was changed by %(user)s since.") % facts
             # A reset stores no index, so only the history can show that there was no reset.
             if set_at > request.number or (oldest > request.number and not set_at):
-                return _("The history no longer shows whether %s was changed since.") % label_of(
-                    name
-                )
-        if not scheduled.issuperset(_removed_by(request)):
+                text = _("The history no longer shows whether %s was changed since.")
+                return text % label_of(name)
+        if not scheduled_ids.issuperset(_removed_by(request)):
             return _("The scheduled change was made or cancelled since.")
         return ""
 

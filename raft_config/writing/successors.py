@@ -21,7 +21,7 @@ def _next_id(schedule_id: int) -> int | None:
     if started := delivery.earlier_answer(f"{FIRE_PREFIX}{schedule_id}"):
         return started.index if started.index > schedule_id else None
     # Use the newest record: earlier ones may only have changed the values that an end restores.
-    for plan in records.plans(after_index=schedule_id):
-        if any(row.schedule_id == schedule_id for row in plan.replaced):
-            return plan.index
+    for record in records.plans(after_index=schedule_id):
+        if any(row.schedule_id == schedule_id for row in record.replaced):
+            return record.index
     return None

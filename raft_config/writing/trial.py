@@ -8,7 +8,7 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import cached_property
 from itertools import takewhile
-from typing import NamedTuple
+from typing import NamedTuple, TypeVar
 
 from django.db import Error as DatabaseFailure
 
@@ -32,12 +32,15 @@ from ..state_machine import (
 )
 from ..storage import stored_settings
 
+T = TypeVar("T")
+
 _is_muted: Callable[[Node], bool] = hook("is_muted")
 
 
 def is_node_muted() -> bool:
     """Whether this node has notification targets, but is muted."""
-    if not (node := get_node()).config.notify:
+    node = get_node()
+    if not node.config.notify:
         return False
     with suppress(DatabaseFailure):  # the write itself reports the failure
         return _is_muted(node)
@@ -48,7 +51,8 @@ class Present:
     """This node's current values and schedule. Read once, and shared by any number of trials."""
 
     def __init__(self, stored: Mapping[str, Value] | None = None) -> None:
-        stored = stored_settings(records.database())[1] if stored is None else stored
+        if stored is None:
+            _version, stored = stored_settings(records.database())
         self.values = {**stored, **resolve(stored)}
         """The stored values. Renamed settings are also listed under their current names."""
         rows = records.schedule_of(stored)
@@ -59,7 +63,8 @@ class Present:
         """Build a `Present` from `state` instead of this node's current state."""
         present = cls(state.values)
         rows = (replace(row, values=state.still_wanted(row)) for row in state.scheduled.values())
-        present.schedule, present.whole = [row for row in rows if row.values], state
+        present.schedule = [row for row in rows if row.values]
+        present.whole = state
         return present
 
     @cached_property
@@ -81,7 +86,8 @@ class Present:
 
     def has_conditions_of(self, name: str, text: str) -> bool:
         """Whether `text` has conditions, all of which the setting has now or after an expiry."""
-        if not (cases := state_in(name, text).cases):
+        cases = state_in(name, text).cases
+        if not cases:
             return False
         state = self.setting_state_of(name)
         return all(case in (*state.cases, *state.lasting.cases) for case in cases)
@@ -125,74 +131,103 @@ class Trial(NamedTuple):
     def clashes(self, replaced: Collection[int]) -> Iterator[Clash]:
         """Yield a clash if the change's own value has gaps, and one per value that it shortens."""
         own = self.own
-        is_plan = own.schedule_id == self.schedule_id and (own.start or own.until)
-        if is_plan and (gaps := self.timeline.gaps(own)):
-            rivals = frozenset(gap.schedule_id for gap in gaps if gap.schedule_id)
-            yield Clash(own, gaps, is_own=True, rivals=rivals)
-        for plan in self.without.plans:
-            # Replacing a running value at once is a correction, not a clash. The exception is a
-            # different temporary value, unless it replaces the value in force and lasts at least as
-            # long.
-            is_corrected = plan.start is None and own.start is None
-            if own.until and not own.state.has_value_of(plan.state):
-                is_corrected &= plan is self.without.changes[0] and own.until >= (plan.until or 0)
-            if is_corrected or plan.schedule_id in replaced:
+        has_period = own.schedule_id == self.schedule_id and (own.start or own.until)
+        own_gaps = self.timeline.gaps(own) if has_period else []
+        if own_gaps:
+            rivals = frozenset(gap.schedule_id for gap in own_gaps if gap.schedule_id)
+            yield Clash(own, own_gaps, is_own=True, rivals=rivals)
+        for other in self.without.plans:
+            if self._corrects(other) or other.schedule_id in replaced:
                 continue
-            gaps = self.timeline.gaps(plan)
-            if _lost(plan, gaps) > _lost(plan, self.without.gaps(plan)):
-                rivals = frozenset([plan.schedule_id] if plan.start else [])
-                yield Clash(plan, gaps, is_own=False, rivals=rivals)
+            gaps = self.timeline.gaps(other)
+            gaps_before = self.without.gaps(other)
+            if _time_lost(other, gaps) > _time_lost(other, gaps_before):
+                rivals = frozenset([other.schedule_id] if other.start else [])
+                yield Clash(other, gaps, is_own=False, rivals=rivals)
+
+    def _corrects(self, other: Span) -> bool:
+        """Whether the change replaces the running value `other` at once, which is not a clash."""
+        own = self.own
+        if own.start is not None or other.start is not None:
+            return False
+        if not own.until or own.state.has_value_of(other.state):
+            return True
+        # A different temporary value corrects only the value in force, and must last as long.
+        is_in_force = other is self.without.changes[0]
+        return is_in_force and own.until >= (other.until or 0)
 
 
-def _lost(plan: Span, gaps: list[Span]) -> float:
-    """The time that `plan` loses to `gaps`. Use the result only for comparisons.
+def _time_lost(span: Span, gaps: list[Span]) -> float:
+    """The time that `span` loses to `gaps`. Use the result only for comparisons.
 
     A gap that starts now is counted from the epoch. For a permanent value, the gaps are counted.
     """
-    if plan.until is None:
+    if span.until is None:
         return len(gaps)
-    return round(sum((gap.end or plan.until) - (gap.start or 0) for gap in gaps), 3)
+    durations = []
+    for gap in gaps:
+        start = gap.start or 0
+        end = gap.end or span.until
+        durations.append(end - start)
+    return round(sum(durations), 3)
 
 
 def state_about(name: str, state: State) -> State:
     """The part of a state that is about one setting."""
-    rows = {
-        schedule_id: replace(row, values={name: row.values[name]})
-        for schedule_id, row in state.scheduled.items()
-        if name in row.values and row.note.origin != Origin.PART
-    }
-    return State({name: state.values[name]} if name in state.values else {}, {}, rows)
+    rows = {}
+    for schedule_id, row in state.scheduled.items():
+        if name in row.values and row.note.origin != Origin.PART:
+            rows[schedule_id] = replace(row, values=_only(name, row.values))
+    return State(_only(name, state.values), scheduled=rows)
 
 
-def tried(command: Command | CancelSchedule, name: str, present: Present) -> Trial:
+def run_trial(command: Command | CancelSchedule, name: str, present: Present) -> Trial:
     """Run a trial of the part of `command` that affects the setting `name`."""
-    state, now = machine_state_of(present.setting_state_of(name)), get_node().clock()
+    state = machine_state_of(present.setting_state_of(name))
+    now = get_node().clock()
     without = timeline_in(state, name, now)
+    enclosed_ids: tuple[int, ...] = ()
     if isinstance(command, Command):
         if name in command.resumes or name in command.returns:
-            state = state_about(name, present.whole)
-        command = replace(
-            command,
-            values={name: command.values[name]} if name in command.values else {},
-            reset=(name,) if name in command.reset else (),
-            switch={name: command.switch[name]} if name in command.switch else {},
-            replaces=tuple(state.scheduled.keys() & command.replaces),
-            resumes={name: command.resumes[name]} if name in command.resumes else {},
-            returns={name: command.returns[name]} if name in command.returns else {},
-        )
-    enclosed = command.encloses if isinstance(command, Command) else ()
-    index = 1 + max([state.index_of(name), *state.scheduled, *enclosed])
-    lasting, changes = state.lasting_text(name), apply(state, command, index)
+            state = state_about(name, present.whole)  # includes the ends that no longer apply
+        command = _command_about(name, command, state)
+        enclosed_ids = command.encloses
+
+    index = 1 + max([state.index_of(name), *state.scheduled, *enclosed_ids])
+    lasting_text = state.lasting_text(name)
+    changes = apply(state, command, index)
     state.apply_changes("", index, changes)
     timeline = timeline_in(state, name, now)
-    own = next((plan for plan in timeline.plans if plan.schedule_id == index), timeline.changes[0])
-    before = without.changes[0].state
+
+    # A change that is neither scheduled nor temporary has no span of its own, so use the first.
+    own = next((span for span in timeline.plans if span.schedule_id == index), timeline.changes[0])
     if own.start:
         earlier = takewhile(lambda span: span is not own, timeline.changes)
-        before = [span for span in earlier if (span.start or 0) <= own.start][-1].state
+        started = [span for span in earlier if (span.start or 0) <= own.start]
+        before = started[-1].state
     elif isinstance(command, Command) and command.nests and not changes.values:
         # The command changes an interrupted value, or the permanent value that is restored last.
-        states = (plan.state for plan in without.waiting if plan.schedule_id in command.replaces)
-        before = next(states, state_in(name, lasting))
-        own = Span(None, None, state_in(name, command.values.get(name)), index, command.expires_at)
+        replaced = [span for span in without.waiting if span.schedule_id in command.replaces]
+        before = replaced[0].state if replaced else state_in(name, lasting_text)
+        new_state = state_in(name, command.values.get(name))
+        own = Span(None, None, new_state, schedule_id=index, until=command.expires_at)
+    else:
+        before = without.changes[0].state
     return Trial(timeline, without, own, before, index)
+
+
+def _command_about(name: str, command: Command, state: State) -> Command:
+    """The part of `command` that is about one setting, whose rows are those in `state`."""
+    return replace(
+        command,
+        values=_only(name, command.values),
+        reset=(name,) if name in command.reset else (),
+        switch=_only(name, command.switch),
+        replaces=tuple(state.scheduled.keys() & command.replaces),
+        resumes=_only(name, command.resumes),
+        returns=_only(name, command.returns),
+    )
+
+
+def _only(name: str, by_name: Mapping[str, T]) -> dict[str, T]:
+    return {name: by_name[name]} if name in by_name else {}

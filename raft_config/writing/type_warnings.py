@@ -30,17 +30,20 @@ _HOUR: Final = r"(?P<hour>[01]?\d|2[0-3])(?:[.h](?P<minute>[0-5]\d)|h)?"
 
 def type_warnings(clauses: Collection[Clause]) -> Iterator[str]:
     """Yield at most one warning for each clause."""
+    # Only the project's own attributes are checked.
     own = [clause for clause in clauses if clause.operands and clause.attribute not in ATTRIBUTES]
     if not own:
         return
     examples = example_attributes() or {}
     # The project may return a function for a value that is slow to compute. Call it only for an
     # ordering comparison, such as "at least".
-    for name in {clause.attribute for clause in own if clause.operator in ORDERS}:
+    ordered_attributes = {clause.attribute for clause in own if clause.operator in ORDERS}
+    for name in ordered_attributes:
         examples[name] = _evaluated_or_none(name, examples.get(name))
     for clause in own:
         example = examples.get(clause.attribute)
-        if warning := _mismatch_warning(clause, example) or _midnight_warning(clause, example):
+        warning = _mismatch_warning(clause, example) or _midnight_warning(clause, example)
+        if warning:
             yield warning
 
 
@@ -67,11 +70,11 @@ def _shows_type(example: Any, operator: str) -> bool:
 def _mismatch_warning(clause: Clause, example: Any) -> str:
     if not _shows_type(example, clause.operator):
         return ""
-    misfits = [operand for operand in clause.operands if not _can_compare(example, operand)]
-    if not misfits:
+    incomparable = [operand for operand in clause.operands if not _can_compare(example, operand)]
+    if not incomparable:
         return ""
     text = _("In “%(condition)s”, “%(text)s” cannot be compared with the value of %(attribute)s.")
-    warning = text % {"condition": clause, "text": misfits[0], "attribute": clause.attribute}
+    warning = text % {"condition": clause, "text": incomparable[0], "attribute": clause.attribute}
     operands = tuple(map(_as_time_of_day, clause.operands))
     if all(_can_compare(example, operand) for operand in operands):
         advice = _("Did you mean “%s”?") % replace(clause, operands=operands)
@@ -86,10 +89,10 @@ def _can_compare(example: Any, operand: str) -> bool:
 
 def _as_time_of_day(operand: str) -> str:
     """Convert "9", "9.00" or "9h" to "09:00". Any other operand is returned unchanged."""
-    found = re.fullmatch(_HOUR, operand)
-    if found is None:
+    match = re.fullmatch(_HOUR, operand)
+    if match is None:
         return operand
-    return f"{int(found['hour']):02}:{found['minute'] or '00'}"
+    return f"{int(match['hour']):02}:{match['minute'] or '00'}"
 
 
 def _midnight_warning(clause: Clause, example: Any) -> str:

@@ -33,13 +33,14 @@ from .gate import names_that_wait
 from .plan import ChangePlan, plan_fields
 from .rescheduling import RemovedChange, Rescheduling
 from .reverts import changed_since, plan_revert
-from .schedule_changes import Cancellation, Replacement, datetime_of, plan_of_states, reason_of
+from .schedule_changes import Cancellation, Replacement, datetime_of, plan_from_states, reason_of
 
 
 def plan_undo(index: int, earlier: StateBeforeEntry | None = None) -> ChangePlan | Cancellation:
     """Plan to undo the entry at `index`. Raises HistoryUnavailableError, InvalidCommandError."""
     earlier = earlier or StateBeforeEntry(index)
-    plan, entry = _undo_of(earlier), earlier.entry
+    plan = _choose_undo(earlier)
+    entry = earlier.entry
     if entry and isinstance(plan, ChangePlan):
         changed = (*plan.values, *plan.reset)
         # The approver has to know that the request is an undo.
@@ -67,32 +68,32 @@ def can_undo(index: int, user: Any = None) -> bool:
 class _BeforeScheduleChange(StateBeforeEntry):
     """The state before an entry that changed only the schedule. It makes no queries."""
 
-    def __init__(self, planned: Plan, present: State) -> None:
-        rows = (replace(row, values=under_present_names(row.values)) for row in planned.replaced)
-        self.index = planned.index
+    def __init__(self, record: Plan, present: State) -> None:
+        rows = (replace(row, values=under_present_names(row.values)) for row in record.replaced)
+        self.index = record.index
         self.now = get_node().clock()
         self.present = present
-        self.planned = replace(planned, replaced=tuple(rows))
+        self.planned = replace(record, replaced=tuple(rows))
         self.made = []
 
 
-def can_come_back(planned: Plan, present: State) -> bool:
+def can_come_back(record: Plan, present: State) -> bool:
     """Like `can_undo`, for an entry that edited or cancelled a scheduled change.
 
     It makes no queries, so it can be called for each entry of a list.
     """
-    own = _pending(present.scheduled.get(planned.index), present)
-    earlier = _BeforeScheduleChange(planned, present)
-    if _replaced_by(earlier, own):
+    own = _pending(present.scheduled.get(record.index), present)
+    earlier = _BeforeScheduleChange(record, present)
+    if _find_replaced_row(earlier, own):
         return True
     return own is not None and is_end(own) and _has_only_added_an_end(earlier)
 
 
-def is_too_late_to_undo(planned: Plan) -> bool:
+def is_too_late_to_undo(record: Plan) -> bool:
     """Whether the entry's values have expired, or a permanent change that it replaced is due."""
     now = get_node().clock()
-    has_expired = planned.expires_at is not None and planned.expires_at <= now
-    return has_expired or any(_is_in_force_for_good(row, now) for row in planned.replaced)
+    has_expired = record.expires_at is not None and record.expires_at <= now
+    return has_expired or any(_is_in_force_for_good(row, now) for row in record.replaced)
 
 
 def _is_in_force_for_good(row: Scheduled, now: float) -> bool:
@@ -111,16 +112,14 @@ def made_at(note: Note) -> str:
     return ""
 
 
-def _undo_of(earlier: StateBeforeEntry) -> ChangePlan | Cancellation:
+def _choose_undo(earlier: StateBeforeEntry) -> ChangePlan | Cancellation:
     index = earlier.index
     own = _pending(earlier.present.scheduled.get(index), earlier.present)
-    if row := _replaced_by(earlier, own):
-        return _plan_again(row, own, earlier)
+    if row := _find_replaced_row(earlier, own):
+        return _plan_to_bring_back(row, own, earlier)
     if own and not is_end(own):
-        has_replaced = earlier.planned and earlier.planned.replaced
-        return Cancellation(
-            index, own.values, earlier.timelines(own.values if has_replaced else ())
-        )
+        timelines = earlier.timelines(own.values if earlier.replaced_rows else ())
+        return Cancellation(index, own.values, timelines)
     if own and _has_only_added_an_end(earlier):
         return Cancellation(index, own.values)
     plan = plan_revert(index, earlier)
@@ -142,8 +141,8 @@ def _undo_of(earlier: StateBeforeEntry) -> ChangePlan | Cancellation:
 
 def _with_removed_changes(revert: ChangePlan, earlier: StateBeforeEntry) -> ChangePlan:
     """Add the scheduled changes that the entry removed when it set its values, if possible."""
-    replaced = earlier.planned.replaced if earlier.planned else ()
-    rows = [row for row in replaced if not is_end(row) and not _is_back(row, earlier)]
+    removed_changes = [row for row in earlier.replaced_rows if not is_end(row)]
+    rows = [row for row in removed_changes if not _is_scheduled_again(row, earlier)]
     if revert.is_empty or not rows:
         return revert
     if any(_is_in_force_for_good(row, earlier.now) for row in rows):
@@ -156,10 +155,10 @@ def _with_removed_changes(revert: ChangePlan, earlier: StateBeforeEntry) -> Chan
         return revert
     removed = {}
     for row in rows:
-        is_to_come = row.apply_at > earlier.now
+        is_in_future = row.apply_at > earlier.now
         is_covered = row.values.keys() <= set(revert.names)
-        if is_to_come and is_covered and not _is_lost(row, earlier.state):
-            removed[row.schedule_id] = RemovedChange(row, _plan_again(row, None, earlier))
+        if is_in_future and is_covered and not _cannot_be_restored(row, earlier.state):
+            removed[row.schedule_id] = RemovedChange(row, _plan_to_bring_back(row, None, earlier))
     if not removed:
         return revert
     return Rescheduling(**plan_fields(revert), removed=removed)
@@ -170,108 +169,138 @@ def _has_only_added_an_end(earlier: StateBeforeEntry) -> bool:
 
     An example is an interrupted temporary value that got its end back.
     """
-    if earlier.made or not (planned := earlier.planned):
+    if earlier.made or earlier.planned is None:
         return False
-    returning = {name: text for row in planned.replaced for name, text in row.values.items()}
-    is_removal = any(row.schedule_id not in earlier.present.scheduled for row in planned.replaced)
-    return not is_removal and planned.values.items() <= returning.items()
+    returning: dict[str, str | None] = {}
+    for row in earlier.replaced_rows:
+        if row.schedule_id not in earlier.present.scheduled:
+            return False  # the entry has removed a row
+        returning.update(row.values)
+    return earlier.planned.values.items() <= returning.items()
 
 
 def _makes_temporary_value_permanent(plan: ChangePlan) -> bool:
-    return any(one.kind is ConsequenceKind.WAS_TEMPORARY for one in plan.effects().consequences)
+    consequences = plan.effects().consequences
+    return any(consequence.kind is ConsequenceKind.WAS_TEMPORARY for consequence in consequences)
 
 
 def _pending(row: Scheduled | None, state: State) -> Scheduled | None:
     """A copy of `row` with only the settings that it still applies to; None if there are none."""
-    if row is None or not (values := state.still_wanted(row)):
+    if row is None:
         return None
-    return replace(row, values=values)
+    values = state.still_wanted(row)
+    return replace(row, values=values) if values else None
 
 
-def _replaced_by(earlier: StateBeforeEntry, own: Scheduled | None) -> Scheduled | None:
+def _find_replaced_row(earlier: StateBeforeEntry, own: Scheduled | None) -> Scheduled | None:
     """The row that the entry removed from the schedule, if a single change can restore it.
 
     That change replaces `own`, the row that the entry added. Return None unless the entry removed
     exactly one row.
     """
-    planned, present = earlier.planned, earlier.present
-    if not (planned and planned.replaced):
+    record = earlier.planned
+    if not (record and record.replaced):
         return None
-    removed = [row for id_, row in earlier.state.scheduled.items() if id_ not in present.scheduled]
-    if len(removed) != 1 or not (row := _pending(removed[0], earlier.state)):
+    removed_ids = earlier.state.scheduled.keys() - earlier.present.scheduled.keys()
+    if len(removed_ids) != 1:
+        return None
+    (removed_id,) = removed_ids
+    row = _pending(earlier.state.scheduled[removed_id], earlier.state)
+    if row is None:
         return None
     if own:
         would_be_running = is_end(row) or (is_end(own) and row.apply_at <= earlier.now)
         is_alike = is_end(own) == would_be_running and own.values.keys() == row.values.keys()
         return row if is_alike else None
-    if not planned.is_cancelled:
+    if not record.is_cancelled:
         # The entry ended a temporary value.
-        return row if is_end(row) and not planned.expires_at else None
-    return None if _is_back(row, earlier) or _is_lost(row, earlier.state) else row
+        return row if is_end(row) and not record.expires_at else None
+    is_ruled_out = _is_scheduled_again(row, earlier) or _cannot_be_restored(row, earlier.state)
+    return None if is_ruled_out else row
 
 
-def _is_back(row: Scheduled, earlier: StateBeforeEntry) -> bool:
+def _is_scheduled_again(row: Scheduled, earlier: StateBeforeEntry) -> bool:
     """Whether a later entry has scheduled the same settings for the same times."""
-    return any(
-        (other.apply_at, other.expires_at, other.values.keys())
-        == (row.apply_at, row.expires_at, row.values.keys())
-        for other in earlier.present.scheduled.values()
-        if other.schedule_id > earlier.index
-    )
+    for other in earlier.present.scheduled.values():
+        is_later = other.schedule_id > earlier.index
+        has_same_times = (other.apply_at, other.expires_at) == (row.apply_at, row.expires_at)
+        if is_later and has_same_times and other.values.keys() == row.values.keys():
+            return True
+    return False
 
 
-def _is_lost(row: Scheduled, before: State) -> bool:
+def _cannot_be_restored(row: Scheduled, before: State) -> bool:
     """Whether a cancelled row can no longer be restored as it was."""
     # The row would be rebuilt from its values and conditions, and would lose a roll-out.
     if not is_end(row):
         return any(state_in(name, text).rollout for name, text in row.values.items())
     # The values to restore may be unreadable, because they were not updated for a new encryption
     # key or a new type.
-    returning = ((name, end.values[name]) for name in row.values for end in before.ends_of(name))
-    return any(state_in(name, text).problem for name, text in returning)
+    for name in row.values:
+        if any(state_in(name, end.values[name]).problem for end in before.ends_of(name)):
+            return True
+    return False
 
 
 def _outlasts_interrupted_value(row: Scheduled, own: Scheduled, earlier: StateBeforeEntry) -> bool:
     """Whether `own` outlasts a temporary value that `row` only interrupted and that can resume."""
-    before, present = earlier.state, earlier.present
-    # Changes made since then to what follows the temporary value must not be lost.
-    is_untouched = all(
-        before.lasting_text(name) == present.lasting_text(name)
-        and all(
-            end.schedule_id == own.schedule_id or end in before.ends_of(name)
-            for end in present.ends_of(name)
-        )
-        for name in row.values
+    outlasts = any(
+        end_id and end_id != own.interrupts.get(name) for name, end_id in row.interrupts.items()
     )
-    outlasts = any(id_ and id_ != own.interrupts.get(name) for name, id_ in row.interrupts.items())
-    return outlasts and is_untouched and not _is_lost(row, before)
+    if not outlasts:
+        return False
+    # Changes made since then to what follows the temporary value must not be lost.
+    before, present = earlier.state, earlier.present
+    for name in row.values:
+        if before.lasting_text(name) != present.lasting_text(name):
+            return False
+        for end in present.ends_of(name):
+            if end.schedule_id != own.schedule_id and end not in before.ends_of(name):
+                return False
+    return not _cannot_be_restored(row, before)
 
 
-def _plan_again(row: Scheduled, own: Scheduled | None, earlier: StateBeforeEntry) -> ChangePlan:
-    before = earlier.state
-    texts, start, end = row.values, row.apply_at, row.expires_at
-    if is_end(row):
-        texts, start, end = {name: before.temporary_text(row, name) for name in texts}, 0, start
-    states = {name: state_in(name, text) for name, text in texts.items()}
-    is_begun = start <= earlier.now
-    plan = plan_of_states(states, None if is_begun else datetime_of(start), datetime_of(end))
-    shorter = (before.end_before(name, [row.schedule_id]) for name in texts)
+def _plan_to_bring_back(
+    row: Scheduled, own: Scheduled | None, earlier: StateBeforeEntry
+) -> ChangePlan:
+    """The plan that brings back the removed `row`, in place of `own`, which the entry added."""
+    plan = _plan_values_and_times(row, earlier)
+    names = list(row.values)
+
     # A shorter temporary value that has started since continues, although it is not in the earlier
     # timeline.
-    waiting = [
-        name for name in texts if own and earlier.present.end_before(name, [own.schedule_id])
-    ]
+    waiting = []
+    if own:
+        waiting = [name for name in names if earlier.present.end_before(name, [own.schedule_id])]
     if get_node().all_speak(NEST_VERSION):
-        encloses = tuple(sorted({end.schedule_id for end in shorter if end}))
+        shorter_ends = [earlier.state.end_before(name, [row.schedule_id]) for name in names]
+        encloses = tuple(sorted({end.schedule_id for end in shorter_ends if end}))
         plan = replace(plan, nests=bool(row.interrupts or encloses or waiting), encloses=encloses)
+
+    # In these two cases, the current state no longer says what the end has to restore.
     was_kept = earlier.planned and earlier.planned.is_cancelled
     if is_end(row) and (was_kept or (own and _outlasts_interrupted_value(row, own, earlier))):
         returns = {name: (text, row.interrupts.get(name, 0)) for name, text in row.values.items()}
         plan = replace(plan, returns=returns)
+
     if is_end(row) or (own and is_end(own)):  # the undo affects the values in force
-        expected = {name: earlier.present.index_of(name) for name in texts}
-        later = () if own else changed_since(texts, earlier.index)
+        expected = {name: earlier.present.index_of(name) for name in names}
+        later = () if own else changed_since(names, earlier.index)
         plan = replace(plan, expected=expected, changed_since=later)
-    compared = {*plan.names}.difference(changed_since(waiting, earlier.index))
+
+    compared = set(plan.names).difference(changed_since(waiting, earlier.index))
     plan = replace(plan, earlier=earlier.timelines(compared))
-    return Replacement.of(plan, [own.schedule_id] if own else [], reason_of(row.note))
+    replaces = [own.schedule_id] if own else []
+    return Replacement.of(plan, replaces, reason_of(row.note))
+
+
+def _plan_values_and_times(row: Scheduled, earlier: StateBeforeEntry) -> ChangePlan:
+    """A plan for the change that `row` stands for. If its start has passed, it starts at once."""
+    if is_end(row):
+        states = {
+            name: state_in(name, earlier.state.temporary_text(row, name)) for name in row.values
+        }
+        return plan_from_states(states, start=None, end=datetime_of(row.apply_at))
+    states = {name: state_in(name, text) for name, text in row.values.items()}
+    start = datetime_of(row.apply_at) if row.apply_at > earlier.now else None
+    return plan_from_states(states, start, end=datetime_of(row.expires_at))

@@ -227,14 +227,14 @@ BUGS = [
     Bug(
         "scheduled change still pending when it was made",
         transition._fire,
-        "scheduled={**changes.scheduled, planned.schedule_id: None}",
+        "scheduled={**changes.scheduled, row.schedule_id: None}",
         "scheduled=changes.scheduled",
         schedules=True,
     ),
     Bug(
         "end of a temporary change undoes a later one",
         State.still_wanted,
-        "== planned.end_of",
+        "== row.end_of",
         "> 0",
         schedules=True,
     ),
@@ -248,7 +248,7 @@ BUGS = [
     Bug(
         "cancelled change made all the same",
         transition._cancel,
-        "scheduled={planned.schedule_id: None}",
+        "scheduled={row.schedule_id: None}",
         "scheduled={}",
         schedules=True,
     ),
