@@ -330,7 +330,7 @@ def _update_fields(command: Command) -> dict[str, Any]:
         kind = SWITCH
     else:
         kind = _UPDATES[version_needed(command)]
-    content = {
+    content: dict[str, Any] = {
         "kind": kind,
         "values": dict(command.values),
         "reset": list(command.reset),

@@ -19,7 +19,7 @@ _NOT_SPACE: Final = re.compile(r"\S")
 _END_OF_VALUE: Final = re.compile(r"\s*[,:\]}]")
 
 
-def object_of(content: Mapping[str, object]) -> Iterator[str]:
+def stream_object(content: Mapping[str, object]) -> Iterator[str]:
     """Yield a JSON object with sorted keys. A value that is an iterator must yield JSON itself."""
     yield "{"
     separator = ""
@@ -33,7 +33,7 @@ def object_of(content: Mapping[str, object]) -> Iterator[str]:
     yield "}"
 
 
-def array_of(items: Iterable[object]) -> Iterator[str]:
+def stream_array(items: Iterable[object]) -> Iterator[str]:
     yield "["
     separator = ""
     for item in items:
@@ -42,7 +42,7 @@ def array_of(items: Iterable[object]) -> Iterator[str]:
     yield "]"
 
 
-def base64_of(pieces: Iterable[bytes]) -> Iterator[str]:
+def stream_base64(pieces: Iterable[bytes]) -> Iterator[str]:
     """Yield one JSON string that holds all the pieces, encoded as base64."""
     yield '"'
     rest = b""

@@ -20,7 +20,7 @@ from operator import attrgetter
 from typing import Any, Final, NamedTuple
 
 from ..exceptions import InvalidCommandError, UnknownCommandError
-from .json_stream import JsonReader, array_of, base64_of, object_of
+from .json_stream import JsonReader, stream_array, stream_base64, stream_object
 from .state import Answer, Note, Plan, Record, Scheduled, State
 from .values import Value
 
@@ -126,17 +126,17 @@ def stream_snapshot(
         content |= _uncompared_parts(archive, last_older) | _machines_part(head, archive)
     if any(row.interrupts for row in head.scheduled.values()):
         content["format"] = NESTED_FORMAT
-    return map(str.encode, object_of(content))
+    return map(str.encode, stream_object(content))
 
 
 def _uncompared_parts(archive: Archive, last_older: int) -> dict[str, object]:
     parts: dict[str, object] = {}
     if any(chain(archive.history(0, last_older), archive.plans())):
         parts["older_history"] = _dump_history(archive.history(0, last_older))
-        parts["plans"] = array_of(map(_dump_plan, archive.plans()))
+        parts["plans"] = stream_array(map(_dump_plan, archive.plans()))
     if any(plan.replaced for plan in archive.plans()):
         # Repeat these records under a separate key, because 0.2.0 would reject the extra item.
-        parts["replaced"] = array_of(
+        parts["replaced"] = stream_array(
             [*_dump_plan(plan), [*map(dump_scheduled, plan.replaced)]]
             for plan in archive.plans()
             if plan.replaced
@@ -150,13 +150,13 @@ def _machines_part(head: State, archive: Archive) -> dict[str, object]:
     machines.update(archive.machines)
     if not (machines or results):
         return {}
-    encoded = object_of({name: base64_of(pieces) for name, pieces in machines.items()})
+    encoded = stream_object({name: stream_base64(pieces) for name, pieces in machines.items()})
     return {"format": MACHINES_FORMAT, "machines": encoded, "results": results}
 
 
 def _dump_history(history: Iterable[Record]) -> Iterator[str]:
     # All changes of one entry share its note.
-    return array_of(
+    return stream_array(
         (index, _note_fields(note), {record.name: [record.old, record.new] for record in records})
         for (index, note), records in groupby(history, attrgetter("index", "note"))
     )

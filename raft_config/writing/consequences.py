@@ -71,7 +71,7 @@ class ConsequenceKind(StrEnum):
     """This node sends no notification of the change."""
 
 
-OVERLAP_WARNINGS: Final = frozenset(
+OF_OVERLAPS: Final = frozenset(
     {ConsequenceKind.CUT_SHORT, ConsequenceKind.END_DROPPED, ConsequenceKind.OVERWRITTEN}
 )
 """The warnings about overlaps with other changes. A setting gets at most one of them."""

@@ -53,7 +53,7 @@ from ..transport import tracing
 from .command_builder import id_after_conflict, known_setting
 from .encryption_keys import require_known_keys
 from .gate import admit
-from .large_changes import parts_of, submit_in_parts
+from .large_changes import split_into_parts, submit_in_parts
 from .leader_client import MIN_ATTEMPT_SECONDS, read_index_at_leader, store_at_leader
 from .repeated_requests import find_equal_request
 
@@ -121,7 +121,7 @@ def send(command: AnyCommand, timeout_seconds: float | None = None) -> Answer:
     refuse_within_atomic(node)
     if isinstance(command, Command):
         require_known_keys(node, command.values.values())
-        if parts := parts_of(command, node.config.timing.max_command_bytes):
+        if parts := split_into_parts(command, node.config.timing.max_command_bytes):
             return submit_in_parts(command, parts, partial(send, timeout_seconds=timeout_seconds))
     elif isinstance(command, Rewrite | FileRequest):
         require_known_keys(node, filter(None, command.texts.values()))

@@ -32,7 +32,10 @@ def text_to_show(name: str, value: Any) -> str:
     cases = value.cases if isinstance(value, Conditional) else ()
     if setting.is_secret:
         numbers: dict[str, int] = {}
-        masked = [(text, numbers.setdefault(repr(given), len(numbers))) for text, given in cases]
+        masked = []
+        for condition, case_value in cases:
+            number = numbers.setdefault(repr(case_value), len(numbers))
+            masked.append((condition, number))
         return typed_text(ENCRYPTED, MASK, masked)
     raw_cases = [(condition, setting.to_json(case_value)) for condition, case_value in cases]
     return typed_text(setting.kind.stored, setting.to_json(for_everybody(value)), raw_cases)

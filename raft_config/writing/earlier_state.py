@@ -18,7 +18,7 @@ from ..history.timeline_text import Wording, timeline_in_words
 from ..live.setting_state import before_and_after, state_in
 from ..node.node import get_node
 from ..state_machine import Origin, Plan, Scheduled, State, Value, is_end
-from .consequences import OVERLAP_WARNINGS, Consequence, ConsequenceKind, Effects
+from .consequences import OF_OVERLAPS, Consequence, ConsequenceKind, Effects
 from .trial import state_about
 
 
@@ -131,7 +131,7 @@ def adapt_for_undo(earlier: Mapping[str, Timeline], effects: Effects, wording: W
 
     consequences = []
     for consequence in effects.consequences:
-        if consequence.name in earlier and consequence.kind in OVERLAP_WARNINGS:
+        if consequence.name in earlier and consequence.kind in OF_OVERLAPS:
             continue
         if consequence.name in not_restored and consequence.kind is ConsequenceKind.WAS_TEMPORARY:
             continue

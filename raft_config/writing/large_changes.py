@@ -50,7 +50,7 @@ _MAX_BYTES_PER_CHARACTER: Final = 4
 """The worst cases: a rare character in UTF-8, or a quotation mark in JSON within JSON."""
 
 
-def parts_of(command: Command, max_bytes: int) -> list[Command]:
+def split_into_parts(command: Command, max_bytes: int) -> list[Command]:
     """Split `command` into parts that each fit into an entry; return [] if it fits as a whole.
 
     Raises InvalidCommandError for a value, or a scheduled change, that no entry can hold.
@@ -92,7 +92,7 @@ def parts_of(command: Command, max_bytes: int) -> list[Command]:
     ]
 
 
-def rewrites_of(command: Rewrite, max_bytes: int) -> list[Rewrite]:
+def split_rewrite(command: Rewrite, max_bytes: int) -> list[Rewrite]:
     """Split a `Rewrite` into commands that fit into an entry each. Each is safe to apply alone."""
     if len(encode_command(command)) <= max_bytes:
         return [command]

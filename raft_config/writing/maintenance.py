@@ -34,7 +34,7 @@ from ..storage.state_machine import DatabaseMachine
 from .command_builder import Author
 from .consequences import Effects
 from .delivery import submit
-from .large_changes import rewrites_of
+from .large_changes import split_rewrite
 from .outcomes import Writable
 from .stored_change import StoredChange
 
@@ -151,7 +151,7 @@ class Rewriting(Writable):
 
     def make(self, author: Author) -> Answer:
         command = replace(self.command, request_id=author.id, note=author.note())
-        parts = rewrites_of(command, get_config().timing.max_command_bytes)
+        parts = split_rewrite(command, get_config().timing.max_command_bytes)
         for part in parts[:-1]:
             submit(part, author.timeout_seconds)
         return submit(parts[-1], author.timeout_seconds)

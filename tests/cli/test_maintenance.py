@@ -25,7 +25,7 @@ from raft_config.state_machine import (
     encode_command,
     load_snapshot,
 )
-from raft_config.writing.large_changes import rewrites_of
+from raft_config.writing.large_changes import split_rewrite
 
 from .conftest import run
 
@@ -201,7 +201,7 @@ def test_reencrypt_covers_what_is_scheduled_and_names_what_it_cannot(deploy):
 
 def test_rewrite_that_fits_no_entry_is_split():
     whole = Rewrite("r", {str(number): "x" * 400 for number in range(5)}, removed={"X": 1})
-    parts = rewrites_of(whole, 1100)
+    parts = split_rewrite(whole, 1100)
     assert max(len(encode_command(part)) for part in parts) <= 1100
     assert {key: text for part in parts for key, text in part.texts.items()} == whole.texts
     assert parts[-1] == replace(whole, texts={})

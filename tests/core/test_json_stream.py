@@ -7,7 +7,12 @@ import pytest
 
 from raft_config.exceptions import InvalidCommandError
 from raft_config.state_machine import EMPTY_SNAPSHOT, json_stream, load_snapshot
-from raft_config.state_machine.json_stream import JsonReader, array_of, base64_of, object_of
+from raft_config.state_machine.json_stream import (
+    JsonReader,
+    stream_array,
+    stream_base64,
+    stream_object,
+)
 
 ITEMS = [12.5, 'ü "]}', {"b": None, "a": [1]}, []]
 BYTES = bytes(range(250, 256)) * 4 + b"end of it."
@@ -20,9 +25,13 @@ def cut(data, size):
 
 @pytest.mark.parametrize("size", [1, 2, 7, 1000])
 def test_pieces_are_written_as_json_writes_the_whole(size):
-    streams = {"items": array_of(ITEMS), "none": array_of([]), "bytes": base64_of(cut(BYTES, size))}
+    streams = {
+        "items": stream_array(ITEMS),
+        "none": stream_array([]),
+        "bytes": stream_base64(cut(BYTES, size)),
+    }
     whole = json.dumps(CONTENT, sort_keys=True, separators=(",", ":"))
-    assert "".join(object_of(CONTENT | streams)) == whole
+    assert "".join(stream_object(CONTENT | streams)) == whole
 
 
 @pytest.mark.parametrize("size", [1, 2, 7, 1000])

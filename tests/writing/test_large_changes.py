@@ -18,7 +18,7 @@ from raft_config.schema import Setting
 from raft_config.state_machine import CombineParts, Command, decode_command, encode_command
 from raft_config.state_machine.packing import PACKED_VERSION
 from raft_config.writing import delivery, large_changes
-from raft_config.writing.large_changes import parts_of
+from raft_config.writing.large_changes import split_into_parts
 
 pytestmark = pytest.mark.django_db(transaction=True)
 
@@ -148,6 +148,6 @@ def test_packed_command_is_the_same_command(text):
 
 @pytest.mark.parametrize("more", [{"replaces": (7,)}, {"nests": True}, {"switch": {"FEE": True}}])
 def test_large_change_that_must_be_one_entry_is_packed_or_refused_but_never_split(more):
-    assert parts_of(Command("r", {"A": '"' * 500, "B": '"' * 500}, **more), 1500) == []
+    assert split_into_parts(Command("r", {"A": '"' * 500, "B": '"' * 500}, **more), 1500) == []
     with pytest.raises(InvalidCommandError, match="too large"):
-        parts_of(Command("r", {"A": "a" * 900, "B": "b" * 900}, **more), 1500)
+        split_into_parts(Command("r", {"A": "a" * 900, "B": "b" * 900}, **more), 1500)
