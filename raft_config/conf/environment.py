@@ -21,19 +21,21 @@ PEERS_EXAMPLE: Final = "a=https://a.example.com/raft,b=https://b.example.com/raf
 
 
 def _peers(text: str) -> dict[str, str]:
-    found: dict[str, str] = {}
-    for number, entry in enumerate(re.findall(r"[^,\s]+", re.sub(r"\s*=\s*", "=", text)), 1):
+    urls: dict[str, str] = {}
+    text = re.sub(r"\s*=\s*", "=", text)
+    entries = re.findall(r"[^,\s]+", text)
+    for number, entry in enumerate(entries, start=1):
         node_id, _, url = entry.partition("=")
         if not url or "=" in url or "/" in node_id:
             raise parsers.WrongValueError(
                 f"has an entry (number {number}) that is not ID=URL. Write {PEERS_EXAMPLE}"
             )
-        if node_id in found:
+        if node_id in urls:
             raise parsers.WrongValueError(f"names {node_id!r} twice; each node needs its own id.")
-        found[node_id] = url
-    if not found:
+        urls[node_id] = url
+    if not urls:
         raise parsers.WrongValueError(f"names no node. Write {PEERS_EXAMPLE}")
-    return dict(parsers.peers(found))
+    return dict(parsers.peers(urls))
 
 
 def _secrets(text: str) -> list[str]:
@@ -59,36 +61,38 @@ def from_environment(environment: Mapping[str, str] = os.environ) -> dict[str, A
     ConfigurationError.
     """
     _refuse_misspelt(environment)
-    found = {
-        key: _parsed(name, parse, text)
-        for name, (key, parse) in VARIABLES.items()
-        if (text := environment.get(name, "").strip())
-    }
-    if not found.keys() & {"PEERS", "JOIN", "URL"}:
-        if "SECRETS" in found:  # otherwise this node would silently run outside the cluster
+    options: dict[str, Any] = {}
+    for name, (key, parse) in VARIABLES.items():
+        text = environment.get(name, "").strip()
+        if text:
+            options[key] = _parse_variable(name, parse, text)
+    if not options.keys() & {"PEERS", "JOIN", "URL"}:
+        if "SECRETS" in options:  # otherwise this node would silently run outside the cluster
             raise ConfigurationError(
                 "RAFT_PEERS",
                 f"is missing, although RAFT_SECRET is set. Write {PEERS_EXAMPLE}, or unset "
                 "RAFT_SECRET for a single node.",
             )
-        return found
-    if "SECRETS" not in found:
+        return options
+    if "SECRETS" not in options:
         raise ConfigurationError("RAFT_SECRET", f"is needed in a cluster. {parsers.MAKE_KEY}")
-    if "JOIN" in found and "URL" not in found:
+    if "JOIN" in options and "URL" not in options:
         raise ConfigurationError("RAFT_URL", "is needed with RAFT_JOIN: the address of this node.")
-    peers = {} if "JOIN" in found else found.get("PEERS", {})
-    node_id = found.get("NODE_ID") or _id_of_host(peers)
+    peers = {} if "JOIN" in options else options.get("PEERS", {})
+    node_id = options.get("NODE_ID") or _id_of_host(peers)
     if peers and node_id not in peers:
-        given = repr(node_id) if "NODE_ID" in found else f"its default, the host name {node_id!r}"
+        wrong_id = repr(node_id)
+        if "NODE_ID" not in options:
+            wrong_id = f"its default, the host name {node_id!r}"
         raise ConfigurationError(
             "RAFT_NODE_ID",
-            f"must be one of the ids in RAFT_PEERS ({', '.join(peers)}), not {given}.",
+            f"must be one of the ids in RAFT_PEERS ({', '.join(peers)}), not {wrong_id}.",
         )
-    node_id = _parsed("RAFT_NODE_ID", parsers.identifier, node_id)
-    return found | {"NODE_ID": node_id, "SERVE_URL": True}
+    node_id = _parse_variable("RAFT_NODE_ID", parsers.identifier, node_id)
+    return options | {"NODE_ID": node_id, "SERVE_URL": True}
 
 
-def _parsed(name: str, parse: Callable[[str], Any], text: str) -> Any:
+def _parse_variable(name: str, parse: Callable[[str], Any], text: str) -> Any:
     if text[0] in "'\"" and text.endswith(text[0]):
         # A shell strips quotes, but `docker run --env-file` does not, so the nodes could end up
         # with different secrets.
@@ -103,11 +107,10 @@ def _id_of_host(peers: Mapping[str, str]) -> str:
     """Return the id in `peers` that matches this host if exactly one does, else the host name."""
     host = socket.gethostname()
     names = {host.lower(), host.lower().partition(".")[0]}
-    ids = [
-        node_id
-        for node_id, url in peers.items()
-        if node_id.lower() in names or urlsplit(url).hostname == host.lower()
-    ]
+    ids = []
+    for node_id, url in peers.items():
+        if node_id.lower() in names or urlsplit(url).hostname == host.lower():
+            ids.append(node_id)
     return ids[0] if len(ids) == 1 else host
 
 
@@ -117,5 +120,6 @@ def _refuse_misspelt(environment: Mapping[str, str]) -> None:
     for name, text in environment.items():
         if text and name.upper().startswith("RAFT_") and name not in VARIABLES:
             word = name.upper().removeprefix("RAFT_")
-            for near in difflib.get_close_matches(word, unset, n=1, cutoff=0.8):
-                raise ConfigurationError(name, f"is not read. Did you mean RAFT_{near}?")
+            matches = difflib.get_close_matches(word, unset, n=1, cutoff=0.8)
+            if matches:
+                raise ConfigurationError(name, f"is not read. Did you mean RAFT_{matches[0]}?")

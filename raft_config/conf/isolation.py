@@ -20,11 +20,12 @@ REAL_NODE: Final = frozenset(
 """The keys of RAFT_CONFIG through which a test could reach real nodes, files or services."""
 
 
-def for_tests(given: Mapping[str, Any]) -> dict[str, Any]:
+def for_tests(raw: Mapping[str, Any]) -> dict[str, Any]:
     """Return RAFT_CONFIG without the project's `REAL_NODE` keys. A test's own overrides stay."""
     real = settings_at_start().raft_config
-    left_out = {key for key in REAL_NODE if key in real and given.get(key) == real[key]}
-    return {key: value for key, value in given.items() if key not in left_out}
+    real_keys = REAL_NODE.intersection(real)
+    left_out = {key for key in real_keys if raw.get(key) == real[key]}
+    return {key: value for key, value in raw.items() if key not in left_out}
 
 
 def is_real_database(alias: str) -> bool:

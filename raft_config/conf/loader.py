@@ -43,27 +43,34 @@ def get_config() -> RaftConfig:
 
 def wrong_targets() -> list[str]:
     """Return the mistakes in NOTIFY. They are not fatal, so `problems` does not include them."""
-    given = _raw()
-    return _targets(given["NOTIFY"])[1] if isinstance(given, Mapping) and "NOTIFY" in given else []
+    raw = _raw()
+    if not isinstance(raw, Mapping) or "NOTIFY" not in raw:
+        return []
+    _valid_targets, mistakes = _targets(raw["NOTIFY"])
+    return mistakes
 
 
 def problems() -> list[ConfigurationError]:
     """Return all errors in RAFT_CONFIG, for the system checks. This bypasses the cache."""
-    return _build(_raw())[1]
+    _config, errors = _build(_raw())
+    return errors
 
 
 def given_keys() -> frozenset[str]:
     """The keys that the project has written in RAFT_CONFIG."""
-    given = _raw()
-    return frozenset(given if isinstance(given, Mapping) else ())
+    raw = _raw()
+    return frozenset(raw if isinstance(raw, Mapping) else ())
 
 
 def apps_of_tenants() -> set[str]:
     """Return the apps for which django-tenants creates tables in each tenant's schema."""
     public = getattr(settings, "PUBLIC_SCHEMA_NAME", "public")
     types = getattr(settings, "TENANT_TYPES", {})
-    lists = (tenant_type.get("APPS", ()) for name, tenant_type in types.items() if name != public)
-    return {*getattr(settings, "TENANT_APPS", ())}.union(*lists)
+    apps = set(getattr(settings, "TENANT_APPS", ()))
+    for name, tenant_type in types.items():
+        if name != public:
+            apps.update(tenant_type.get("APPS", ()))
+    return apps
 
 
 def cookie_options(*, is_secure: bool) -> dict[str, Any]:
@@ -87,15 +94,18 @@ def has_locale_middleware() -> bool:
 
 
 def _raw() -> object:
-    if is_being_imported(module := os.environ.get(ENVIRONMENT_VARIABLE, "")):
+    module = os.environ.get(ENVIRONMENT_VARIABLE, "")
+    if is_being_imported(module):
         # Django would cache the partially imported settings.
         raise ConfigurationError(
             "RAFT_CONFIG",
             f"cannot be read while {module} is still being imported. Read `config` where its "
             "value is needed, in a view or a function, not in the settings themselves.",
         )
-    given = getattr(settings, "RAFT_CONFIG", {})
-    return for_tests(given) if is_under_test() and isinstance(given, Mapping) else given
+    raw = getattr(settings, "RAFT_CONFIG", {})
+    if is_under_test() and isinstance(raw, Mapping):
+        return for_tests(raw)
+    return raw
 
 
 def notice_tests() -> None:
@@ -177,26 +187,25 @@ def _build(raw: object) -> tuple[RaftConfig, list[ConfigurationError]]:
     timing = DEFAULT_TIMING
     try:
         chosen = {name: raw[key] for key, name in TIMING_KEYS.items() if key in raw}
-        timing = replace(timing, **_timeouts_for(chosen.get("heartbeat_interval_seconds")) | chosen)
+        derived = _timeouts_for(chosen.get("heartbeat_interval_seconds"))
+        timing = replace(timing, **(derived | chosen))
     except ConfigurationError as error:
         problem = str(error).removeprefix(error.setting).strip()
         # The core says `election_timeout_seconds`; the project wrote it in upper case.
         for key, name in TIMING_KEYS.items():
             problem = re.sub(rf"\b{name}\b", key, problem)
         errors.append(ConfigurationError(name_of(error.setting.upper()), f"{problem}."))
-    given: dict[str, Any] = {"rpc_timeout_seconds": timing.election_timeout_seconds}
+    options: dict[str, Any] = {"rpc_timeout_seconds": timing.election_timeout_seconds}
     for key, parse in PARSERS.items():
         try:
             if key in raw:
-                given[key.lower()] = parse(raw[key])
+                options[key.lower()] = parse(raw[key])
         except parsers.WrongValueError as error:  # noqa: PERF203 - all errors are reported at once
             errors.append(ConfigurationError(name_of(key), str(error)))
-    config = RaftConfig(timing=timing, **given)
-    config = replace(
-        config,
-        url=config.url or config.peers.get(config.node_id, ""),
-        etcd=replace(config.etcd, prefix=config.etcd.prefix or f"/raft_config/{config.cluster_id}"),
-    )
+    config = RaftConfig(timing=timing, **options)
+    url = config.url or config.peers.get(config.node_id, "")
+    prefix = config.etcd.prefix or f"/raft_config/{config.cluster_id}"
+    config = replace(config, url=url, etcd=replace(config.etcd, prefix=prefix))
     if not errors:  # otherwise the same mistake would be reported twice
         errors = [ConfigurationError(name_of(key), why) for key, why in _contradictions(config)]
     return config, errors
@@ -206,12 +215,13 @@ def _timeouts_for(heartbeat: object) -> dict[str, Any]:
     """Scale up the default timeouts that are too short for this heartbeat interval."""
     if not isinstance(heartbeat, int | float) or not math.isfinite(heartbeat):
         return {}
-    usual, derived = DEFAULT_TIMING, {}
-    factor = heartbeat / usual.heartbeat_interval_seconds
-    if heartbeat >= usual.election_timeout_seconds / MIN_HEARTBEATS_PER_TIMEOUT:
-        derived["election_timeout_seconds"] = factor * usual.election_timeout_seconds
-    if heartbeat > usual.append_retry_seconds:
-        derived["append_retry_seconds"] = factor * usual.append_retry_seconds
+    default = DEFAULT_TIMING
+    derived = {}
+    factor = heartbeat / default.heartbeat_interval_seconds
+    if heartbeat >= default.election_timeout_seconds / MIN_HEARTBEATS_PER_TIMEOUT:
+        derived["election_timeout_seconds"] = factor * default.election_timeout_seconds
+    if heartbeat > default.append_retry_seconds:
+        derived["append_retry_seconds"] = factor * default.append_retry_seconds
     return derived
 
 
@@ -220,11 +230,13 @@ def _unknown_key(key: object, value: object) -> ConfigurationError:
     name = name_of(key) if isinstance(key, str) else f"RAFT_CONFIG[{key!r}]"
     is_declaration = isinstance(value, tuple) or hasattr(value, "default")
     hint = "" if is_declaration else parsers.close_match(str(key), KEYS, similarity=0.7)
-    example = "NAME" if isinstance(value, Mapping) else key
-    hint = hint or (
-        f'To declare a setting, write RAFT_CONFIG = {{"SETTINGS": {{"{example}": Setting(...)}}}}. '
-        f"The keys are {', '.join(sorted(KEYS))}."
-    )
+    if not hint:
+        example = "NAME" if isinstance(value, Mapping) else key
+        hint = (
+            "To declare a setting, write "
+            f'RAFT_CONFIG = {{"SETTINGS": {{"{example}": Setting(...)}}}}. '
+            f"The keys are {', '.join(sorted(KEYS))}."
+        )
     return ConfigurationError(name, f"is not a key of raft_config. {hint}")
 
 

@@ -49,8 +49,8 @@ class WrongValueError(Exception):
 def close_match(name: str, known: Iterable[str], similarity: float = 0.8) -> str:
     """Return "Did you mean ...?" if `name` looks like a typo of a known name, otherwise ""."""
     spellings = {candidate.upper(): candidate for candidate in known}
-    found = difflib.get_close_matches(name.upper(), spellings, n=1, cutoff=similarity)
-    return f"Did you mean {spellings[found[0]]!r}?" if found else ""
+    matches = difflib.get_close_matches(name.upper(), spellings, n=1, cutoff=similarity)
+    return f"Did you mean {spellings[matches[0]]!r}?" if matches else ""
 
 
 def did_you_mean(name: str, known: Mapping[str, object] | tuple[str, ...]) -> str:
@@ -87,13 +87,12 @@ def count(value: object) -> int:
 
 
 def base_url(value: object) -> str:
-    if (
-        isinstance(value, str)
-        and len(value) <= MAX_URL_LENGTH
-        and (match := _BASE_URL.fullmatch(value))
-        and (match[2] is None or 0 < int(match[2][1:]) < 2**16)
-    ):
-        return value.rstrip("/")
+    if isinstance(value, str) and len(value) <= MAX_URL_LENGTH:
+        match = _BASE_URL.fullmatch(value)
+        if match:
+            port = match[2]  # with its colon
+            if port is None or 0 < int(port[1:]) < 2**16:
+                return value.rstrip("/")
     # Do not show a URL that may contain credentials, because messages end up in logs.
     shown = "" if isinstance(value, str) and "@" in value else f", not {short_repr(value)}"
     raise WrongValueError(
@@ -122,7 +121,7 @@ def optional_url(value: object) -> str:
 
 
 def peers(value: object) -> Mapping[str, str]:
-    found = value
+    entries = value
     if isinstance(value, str):
         try:
             provider = import_string(value)
@@ -131,26 +130,28 @@ def peers(value: object) -> Mapping[str, str]:
         if not callable(provider):
             problem = "which is not callable; put the dict itself there."
             raise WrongValueError(f"names {value!r}, {problem}")
-        found = provider()
-    if not isinstance(found, Mapping):
+        entries = provider()
+    if not isinstance(entries, Mapping):
         raise WrongValueError(
             "must be a dict of node id -> base URL, or the dotted path to a callable that returns "
-            f"one, not {short_repr(found)}."
+            f"one, not {short_repr(entries)}."
         )
-    taken: dict[str, str] = {}
-    for node_id, url in found.items():
-        taken[_entry(node_id, identifier, node_id)] = _entry(node_id, base_url, url)
-    seen: dict[str, str] = {}
-    for node_id, url in taken.items():
-        other = seen.setdefault(url.lower(), node_id)
+    urls: dict[str, str] = {}
+    for node_id, url in entries.items():
+        valid_url = _parse_peer(node_id, base_url, url)
+        valid_id = _parse_peer(node_id, identifier, node_id)
+        urls[valid_id] = valid_url
+    ids_by_url: dict[str, str] = {}
+    for node_id, url in urls.items():
+        other = ids_by_url.setdefault(url.lower(), node_id)
         if other != node_id:  # one node with two ids would count twice towards a majority
             raise WrongValueError(
                 f"gives {other!r} and {node_id!r} the same URL; each node needs its own."
             )
-    return MappingProxyType(taken)
+    return MappingProxyType(urls)
 
 
-def _entry(node_id: object, parse: Callable[[object], str], value: object) -> str:
+def _parse_peer(node_id: object, parse: Callable[[object], str], value: object) -> str:
     try:
         return parse(value)
     except WrongValueError as error:
@@ -201,8 +202,8 @@ def form_fields(value: object) -> Mapping[str | type, FieldSpec]:
     return MappingProxyType({name: _field_spec(name, spec) for name, spec in value.items()})
 
 
-def _field_spec(name: str | type, given: object) -> FieldSpec:
-    match given:
+def _field_spec(name: str | type, spec: object) -> FieldSpec:
+    match spec:
         case [field_class]:
             return field_class, {}
         case [field_class, Mapping() as options]:
@@ -210,19 +211,22 @@ def _field_spec(name: str | type, given: object) -> FieldSpec:
         case _:
             raise WrongValueError(
                 f"has a wrong entry {name!r}: it must be [dotted path of a form field, {{option: "
-                f"value}}], not {short_repr(given)}."
+                f"value}}], not {short_repr(spec)}."
             )
 
 
 def fieldsets(value: object) -> tuple[tuple[str, tuple[str, ...]], ...]:
     pairs = value.items() if isinstance(value, Mapping) else value
-    found = []
-    for pair in pairs if isinstance(pairs, Iterable) else [None]:
+    if not isinstance(pairs, Iterable):
+        pairs = [None]  # refused below, like any other entry that is not a pair
+    groups = []
+    for pair in pairs:
         match pair:
             case [str() | Promise() as title, content]:
                 names = content.get("fields") if isinstance(content, Mapping) else content
             case _:
-                title, names = "", None
+                title = ""
+                names = None
         if isinstance(names, set | frozenset):
             names = sorted(names)  # The same order in every process.
         if isinstance(names, str) or not isinstance(names, Iterable):
@@ -230,8 +234,8 @@ def fieldsets(value: object) -> tuple[tuple[str, tuple[str, ...]], ...]:
                 "must be a dict of group -> names of settings, or of group -> {'fields': names}, "
                 f"not {short_repr(value)}."
             )
-        found.append((_group_title(title), tuple(str(name) for name in names)))
-    return tuple(found)
+        groups.append((_group_title(title), tuple(str(name) for name in names)))
+    return tuple(groups)
 
 
 class GroupTitle(str):
@@ -262,17 +266,20 @@ def callable_or_path(value: object) -> Callable[..., object] | str | None:
 
 
 def state_machines(value: object) -> Mapping[str, str | None]:
-    if isinstance(value, Mapping) and all(
-        isinstance(name, str)
-        and ID.fullmatch(name)
-        and (path is None or (isinstance(path, str) and _DOTTED_PATH.fullmatch(path)))
-        for name, path in value.items()
-    ):
+    if isinstance(value, Mapping) and all(_is_machine_entry(*entry) for entry in value.items()):
         return MappingProxyType(dict(value))
     raise WrongValueError(
         "must be a dict of name -> dotted path of a class, such as {'stock': "
         f"'shop.replication.Stock'}}, not {short_repr(value)}."
     )
+
+
+def _is_machine_entry(name: object, path: object) -> bool:
+    if not isinstance(name, str) or not ID.fullmatch(name):
+        return False
+    if path is None:  # the class was removed
+        return True
+    return isinstance(path, str) and _DOTTED_PATH.fullmatch(path) is not None
 
 
 def absolute_path(value: object) -> str:
@@ -311,24 +318,24 @@ def etcd_options(value: object) -> EtcdOptions:
             raise WrongValueError(
                 f"has a wrong key {key!r}. {did_you_mean(str(key), tuple(known))}"
             )
-    found = {known[key]: given for key, given in value.items()}
-    endpoints = found.pop("endpoints", ())
+    options = {known[key]: option for key, option in value.items()}
+    endpoints = options.pop("endpoints", ())
     if isinstance(endpoints, str) or not isinstance(endpoints, Iterable) or not endpoints:
         raise WrongValueError(f"must name at least one of ENDPOINTS, in a list. {ETCD_EXAMPLE}")
-    _check_etcd_texts(found)
-    return EtcdOptions(endpoints=tuple(base_url(endpoint) for endpoint in endpoints), **found)
+    _check_etcd_texts(options)
+    return EtcdOptions(endpoints=tuple(base_url(endpoint) for endpoint in endpoints), **options)
 
 
-def _check_etcd_texts(found: dict[str, Any]) -> None:
-    for name, given in found.items():
-        if not isinstance(given, str):  # not shown: it may be a password
+def _check_etcd_texts(options: dict[str, Any]) -> None:
+    for name, option in options.items():
+        if not isinstance(option, str):  # not shown: it may be a password
             raise WrongValueError(
-                f"must have a string as {name.upper()}, not {type(given).__name__}."
+                f"must have a string as {name.upper()}, not {type(option).__name__}."
             )
     for one, other in (("user", "password"), ("cert", "key")):
-        if bool(found.get(one)) != bool(found.get(other)):
+        if bool(options.get(one)) != bool(options.get(other)):
             raise WrongValueError(f"must have {one.upper()} and {other.upper()}, or neither.")
-    prefix = found.get("prefix", "-")
+    prefix = options.get("prefix", "-")
     if not prefix.strip("/") or prefix.endswith("/"):
         raise WrongValueError("must have a PREFIX of its own like '/raft_config/shop'.")
 

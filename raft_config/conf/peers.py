@@ -32,7 +32,8 @@ def differences(config: RaftConfig, configuration: Configuration) -> Iterator[Pe
     """Compare PEERS with the members; yield nothing if either is empty, or after a move to etcd."""
     if not (config.peers and configuration.members) or configuration.is_only_voter(ETCD):
         return
-    if new := ", ".join(new_peers(config, configuration)):
+    new = ", ".join(new_peers(config, configuration))
+    if new:
         yield PeersMismatch(
             f"PEERS names {new}, which the cluster of this node does not have as a member yet.",
             "Start such a node with the same PEERS and an empty database, and it joins by itself. "

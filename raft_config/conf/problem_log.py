@@ -31,8 +31,12 @@ class OngoingProblems:
     def begins(self, problem: str, cause: object = None) -> bool:
         """Note that this problem occurred; return whether it is new, or has another cause."""
         with self._lock:
-            before, self._seen[problem] = self._seen.get(problem), (cause, self._monotonic())
-        return before is None or before[0] != cause
+            previous = self._seen.get(problem)
+            self._seen[problem] = (cause, self._monotonic())
+        if previous is None:
+            return True
+        previous_cause, _at = previous
+        return previous_cause != cause
 
     def ends(self, problem: str) -> bool:
         """Note that this problem is over; return whether it had begun."""
@@ -42,5 +46,8 @@ class OngoingProblems:
         """Record a success, and log the end of each problem not seen for `QUIET_SECONDS`."""
         limit = self._monotonic() - QUIET_SECONDS
         for problem, (_cause, at) in self._seen.copy().items():
-            if at < limit and self.ends(problem):
+            if at >= limit:
+                continue
+            was_ongoing = self.ends(problem)  # another thread may have ended it
+            if was_ongoing:
                 logger.warning("No longer a problem: %s.", problem)

@@ -27,8 +27,9 @@ def domains() -> list[str]:
 
 def digest(more: object) -> str:
     """A digest of ALLOWED_HOSTS, DEBUG and `more`. If any host is a domain, only domains count."""
-    hosts = sorted({*(domains() or map(str, settings.ALLOWED_HOSTS))})
-    return sha256(json.dumps([hosts, bool(settings.DEBUG), more]).encode()).hexdigest()[:16]
+    hosts = domains() or [str(host) for host in settings.ALLOWED_HOSTS]
+    identity = json.dumps([sorted(set(hosts)), bool(settings.DEBUG), more])
+    return sha256(identity.encode()).hexdigest()[:16]
 
 
 def key_digests() -> list[str]:
@@ -46,18 +47,26 @@ def guessed_url() -> str:
     hosts = domains() or settings.ALLOWED_HOSTS
     # Prefer CSRF_TRUSTED_ORIGINS, which have a scheme and a port. They may also name other sites,
     # so take only those that match our hosts.
-    found = [
-        origin
-        for origin in settings.CSRF_TRUSTED_ORIGINS
-        if "*" not in origin and validate_host(urlsplit(origin).hostname or "", hosts)
-    ]
-    found += [f"https://{domain.removeprefix('.')}" for domain in domains()]
-    return (found[0].rstrip("/") + (settings.FORCE_SCRIPT_NAME or "")).rstrip("/") if found else ""
+    origins = []
+    for origin in settings.CSRF_TRUSTED_ORIGINS:
+        if "*" in origin:
+            continue
+        host = urlsplit(origin).hostname or ""
+        if validate_host(host, hosts):
+            origins.append(origin)
+    origins += [f"https://{domain.removeprefix('.')}" for domain in domains()]
+    if not origins:
+        return ""
+    script_name = settings.FORCE_SCRIPT_NAME or ""
+    url: str = origins[0].rstrip("/") + script_name
+    return url.rstrip("/")
 
 
 def admin_sites() -> list[str]:
     """The names of the admin sites in the project's URLs, Django's own first."""
-    names = get_resolver().app_dict.get("admin", ()) if hasattr(settings, "ROOT_URLCONF") else ()
+    if not hasattr(settings, "ROOT_URLCONF"):
+        return []
+    names = get_resolver().app_dict.get("admin", ())
     return sorted(names, key=lambda name: name != "admin")
 
 

@@ -61,44 +61,50 @@ class HiddenText(str):
         return repr("********")
 
 
-def _url(given: Any) -> Address:
-    if not given:
+def _url(value: Any) -> Address:
+    if not value:
         raise WrongValueError("is empty. Is its environment variable set?")
-    found = _URL.fullmatch(given) if isinstance(given, str) else None
+    match = _URL.fullmatch(value) if isinstance(value, str) else None
     with suppress(ValueError):  # the port is not a number
-        if found and urlsplit(given).port != 0:
-            scheme, login, rest = found.groups()
-            pair = unquote_to_bytes(login if ":" in login else f"{login}:") if login else b""
-            basic = f"Basic {b64encode(pair).decode()}" if pair else ""
-            return Address(scheme + rest, scheme + rest, basic)
+        if match and urlsplit(value).port != 0:
+            scheme, login, rest = match.groups()
+            url = scheme + rest
+            if not login:
+                return Address(value=url, identity=url)
+            if ":" not in login:
+                login += ":"  # an empty password
+            credentials = b64encode(unquote_to_bytes(login)).decode()
+            return Address(value=url, identity=url, authorization=f"Basic {credentials}")
     raise WrongValueError("must be a URL with http or https, in ASCII, without spaces.")
 
 
-def _mail_addresses(given: Any) -> Address:
-    pairs = [_mail_address(address) for address in _texts(given)]
-    addresses = tuple(formataddr(pair) if pair[0] else pair[1] for pair in pairs)
-    return Address(addresses, " ".join(sorted(address for _name, address in pairs)))
+def _mail_addresses(value: Any) -> Address:
+    pairs = [_mail_address(address) for address in _strings(value)]
+    recipients = tuple(formataddr((name, address)) if name else address for name, address in pairs)
+    identity = " ".join(sorted(address for _name, address in pairs))
+    return Address(recipients, identity)
 
 
-def _mail_address(given: str) -> tuple[str, str]:
+def _mail_address(text: str) -> tuple[str, str]:
     """Return the display name, which may be empty, and the address."""
-    is_named = re.fullmatch(r'("[^"]*" *|[^"<>@,;:]*)<[^<>]+>', given)
-    name, address = parseaddr(given) if is_named else ("", given)
+    is_named = re.fullmatch(r'("[^"]*" *|[^"<>@,;:]*)<[^<>]+>', text)
+    name, address = parseaddr(text) if is_named else ("", text)
     with suppress(ValidationError, UnicodeError):
         validate_email(address)
-        if given.isprintable() and (not name or address.isascii()):
+        if text.isprintable() and (not name or address.isascii()):
             return name, address
     raise WrongValueError(
-        f"has {given!r}, which is not a mail address such as 'ops@example.com' or "
+        f"has {text!r}, which is not a mail address such as 'ops@example.com' or "
         "'Ops <ops@example.com>'."
     )
 
 
-def _callable(given: Any) -> Address:
-    call: Any = callable_or_path(given or "")
+def _callable(value: Any) -> Address:
+    call: Any = callable_or_path(value or "")
+    if isinstance(call, str):
+        return Address(value=call, identity=call)
     named = call if hasattr(call, "__qualname__") else type(call)
-    path = call if isinstance(call, str) else f"{named.__module__}.{named.__qualname__}"
-    return Address(call, path)
+    return Address(value=call, identity=f"{named.__module__}.{named.__qualname__}")
 
 
 KINDS: Final[Mapping[str, TargetKind]] = {
@@ -118,16 +124,17 @@ def read_targets(value: object) -> tuple[tuple[Target, ...], list[str]]:
     if entries is not value:
         problem = "must be a list of dicts, such as [{'MAIL': ['team@example.com']}]."
         return (), [f"{name_of('NOTIFY')} {problem}"]
-    found: dict[str, Target] = {}
+    targets: dict[str, Target] = {}
     problems = []
     for number, entry in enumerate(entries, start=1):
         try:
             target = _target(entry)
-            if found.setdefault(target.name, target) is not target:
+            if target.name in targets:
                 raise WrongValueError(f"{target.name} is taken; give it a NAME of its own.")  # noqa: TRY301
+            targets[target.name] = target
         except WrongValueError as error:  # noqa: PERF203 - each one is reported
             problems.append(f"Entry {number} of {name_of('NOTIFY')} is left out: {error}")
-    return tuple(found.values()), problems
+    return tuple(targets.values()), problems
 
 
 def _hide_secrets(entry: object) -> None:
@@ -154,51 +161,52 @@ def _target(entry: object) -> Target:
     known = (kind, "NAME", "GROUPS", *KINDS[kind].keys)
     for key in entry.keys() - known:
         raise WrongValueError(f"it has a wrong key {key!r}. {did_you_mean(str(key), known)}")
-    address: Address = _checked(kind, KINDS[kind].read, entry[kind])
+    address: Address = _parse_key(kind, KINDS[kind].read, entry[kind])
     digest = sha256(address.identity.encode()).hexdigest()[:8]
-    headers = _checked("HEADERS", _headers, entry.get("HEADERS", {}))
+    headers = _parse_key("HEADERS", _headers, entry.get("HEADERS", {}))
     if address.authorization:
         if "Authorization" in headers:
             raise WrongValueError("it has both a user in its URL and a header Authorization.")
         headers["Authorization"] = address.authorization
     return Target(
-        name=_checked("NAME", identifier, entry.get("NAME", f"{kind.lower()}-{digest}")),
+        name=_parse_key("NAME", identifier, entry.get("NAME", f"{kind.lower()}-{digest}")),
         kind=kind,
         address=address.value,
         digest=digest,
-        keys=_checked("SECRET", _keys, entry.get("SECRET")) if "SECRET" in known else (),
+        keys=_parse_key("SECRET", _keys, entry.get("SECRET")) if "SECRET" in known else (),
         headers=tuple(headers.items()),
-        groups=_checked("GROUPS", _texts, entry["GROUPS"]) if "GROUPS" in entry else None,
+        groups=_parse_key("GROUPS", _strings, entry["GROUPS"]) if "GROUPS" in entry else None,
     )
 
 
-def _checked(key: str, parse: Callable[[Any], Any], given: object) -> Any:
+def _parse_key(key: str, parse: Callable[[Any], Any], value: object) -> Any:
     try:
-        return parse(given)
+        return parse(value)
     except WrongValueError as error:
         raise WrongValueError(f"{key} {error}") from None
 
 
-def _texts(given: object) -> tuple[str, ...]:
-    found = [given] if isinstance(given, str) else given
-    if isinstance(found, list | tuple) and found and all(isinstance(entry, str) for entry in found):
-        return tuple(found)
+def _strings(value: object) -> tuple[str, ...]:
+    if isinstance(value, str):
+        return (value,)
+    if isinstance(value, list | tuple) and value and all(isinstance(entry, str) for entry in value):
+        return tuple(value)
     raise WrongValueError("must be a string, or a list of one or more strings.")
 
 
-def _headers(given: object) -> dict[str, str]:
-    if not isinstance(given, dict) or not all(_HEADER.fullmatch(str(name)) for name in given):
+def _headers(headers: object) -> dict[str, str]:
+    if not isinstance(headers, dict) or not all(_HEADER.fullmatch(str(name)) for name in headers):
         raise WrongValueError("must be a dict such as {'Authorization': 'Bearer ...'}.")
-    for name, value in given.items():
+    for name, value in headers.items():
         if _OWN_HEADER.fullmatch(str(name)):
             raise WrongValueError(f"cannot replace the header {name}.")
         if not (isinstance(value, str) and value and value.isascii() and value.isprintable()):
             raise WrongValueError(f"needs one line of ASCII as the value of {name}.")
-    return {str(name).title(): value for name, value in given.items()}
+    return {str(name).title(): value for name, value in headers.items()}
 
 
-def _keys(given: object) -> tuple[bytes, ...]:
-    secrets = _texts(given)
+def _keys(value: object) -> tuple[bytes, ...]:
+    secrets = _strings(value)
     with suppress(ValueError):
         keys = tuple(b64decode(secret.removeprefix("whsec_"), validate=True) for secret in secrets)
         if min(map(len, keys)) >= MIN_KEY_BYTES:
