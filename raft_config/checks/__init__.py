@@ -58,10 +58,11 @@ def check_settings(**_: Any) -> list[CheckMessage]:
     """Run the checks of the node that do not query the database."""
     from . import base, configuration, database, queues  # noqa: PLC0415
 
-    if (config := base.valid_config()) is None:
+    config = base.valid_config()
+    if config is None:
         return configuration.errors()
     modules = (configuration, database, queues)
-    return [found for module in modules for found in module.checks.run(config)]
+    return [message for module in modules for message in module.checks.run(config)]
 
 
 @register(TAG)

@@ -63,7 +63,7 @@ def connection_of(config: RaftConfig) -> BaseDatabaseWrapper:
     return connections[config.database]
 
 
-def options_of(config: RaftConfig) -> dict[str, Any]:
+def database_options(config: RaftConfig) -> dict[str, Any]:
     """Return the OPTIONS of the node's database, or {} if it has none."""
     return dict(connection_of(config).settings_dict.get("OPTIONS") or {})
 

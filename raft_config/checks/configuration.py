@@ -52,13 +52,13 @@ def errors() -> list[CheckMessage]:
     E019: keys that can be guessed, or differ between the nodes.
     E028: an engine that does not exist, or an etcd without a way to reach it.
     """
-    found: list[CheckMessage] = []
-    anything_else = 1, "Correct the setting; the message says how."
+    messages: list[CheckMessage] = []
+    default_hint = 1, "Correct the setting; the message says how."
     for error in problems():
         key = error.setting.removeprefix('RAFT_CONFIG["').removesuffix('"]')
-        number, hint = HINTS.get(key, anything_else)
-        found.append(Error(str(error), hint=hint, id=f"raft_config.E{number:03}"))
-    return found
+        number, hint = HINTS.get(key, default_hint)
+        messages.append(Error(str(error), hint=hint, id=f"raft_config.E{number:03}"))
+    return messages
 
 
 @checks.add
@@ -117,7 +117,8 @@ def check_proportions(config: RaftConfig) -> Iterator[CheckMessage]:
 def check_transport_is_private(config: RaftConfig) -> Iterator[CheckMessage]:
     """W021: signatures prove who sent a message, but do not encrypt it."""
     urls = {config.join, config.url, *config.peers.values(), *config.etcd.endpoints}
-    open_urls = sorted(url for url in urls if url.startswith("http:") and not _is_loopback(url))
+    http_urls = [url for url in urls if url.startswith("http:")]
+    open_urls = sorted(url for url in http_urls if not _is_loopback(url))
     if open_urls:
         yield Warning(
             f"Settings are sent unencrypted to {', '.join(open_urls)}.",

@@ -19,7 +19,7 @@ from ..models import Node
 from ..storage.local.files import is_in_memory
 from ..storage.router import is_replicated
 from ..storage.vendors import PostgreSQL, SQLite, Vendor, vendor_class
-from .base import Checks, connection_of, entry_name, error_or_warning, options_of
+from .base import Checks, connection_of, database_options, entry_name, error_or_warning
 
 checks: Final = Checks()
 deployment_checks: Final = Checks()
@@ -79,7 +79,7 @@ def check_connections_are_kept(config: RaftConfig) -> Iterator[CheckMessage]:
     """I030: each message of another node opens a connection, which takes longer than the answer."""
     # A pool also keeps connections open, although Django requires CONN_MAX_AGE = 0 with it.
     is_closed = connection_of(config).settings_dict.get("CONN_MAX_AGE", 0) == 0
-    if config.may_have_peers and is_closed and not options_of(config).get("pool"):
+    if config.may_have_peers and is_closed and not database_options(config).get("pool"):
         yield Info(
             f"{entry_name(config)} opens a connection for each request, also for each message of "
             "another node.",
@@ -99,8 +99,9 @@ def check_sqlite_entry(config: RaftConfig) -> Iterator[CheckMessage]:
     E/W010: each process would have a database of its own, and a vote of its own.
     W041: on macOS, a plain flush leaves the data in the cache of the drive.
     """
-    connection, entry = connection_of(config), entry_name(config)
-    mode = str(options_of(config).get("transaction_mode") or "").upper()
+    connection = connection_of(config)
+    entry = entry_name(config)
+    mode = str(database_options(config).get("transaction_mode") or "").upper()
     is_member = config.may_have_peers
     if is_member and mode not in ("IMMEDIATE", "EXCLUSIVE"):
         yield Error(
@@ -154,7 +155,7 @@ def check_sqlite_version(_config: RaftConfig) -> Iterator[CheckMessage]:
 @checks.add_for(PostgreSQL)
 def check_postgresql_options(config: RaftConfig) -> Iterator[CheckMessage]:
     """E/W013 from OPTIONS alone; `database_online` queries the server."""
-    options = str(options_of(config).get("options") or "")
+    options = str(database_options(config).get("options") or "")
     if re.search(r"synchronous_commit\s*=\s*'?(off|false|no|0)\b", options, re.IGNORECASE):
         yield synchronous_commit_is_off(config)
 
@@ -201,10 +202,10 @@ def check_state_machines_are_routed(config: RaftConfig) -> Iterator[CheckMessage
     if not paths:
         return
     routed = models_beside_node(config)
-    if lost := [
-        model for model in apps.get_models() if is_replicated(model) and model not in routed
-    ]:
-        problem = f"{', '.join(model.__name__ for model in lost)} is not in {entry_name(config)}."
+    replicated = [model for model in apps.get_models() if is_replicated(model)]
+    misrouted = [model.__name__ for model in replicated if model not in routed]
+    if misrouted:
+        problem = f"{', '.join(misrouted)} is not in {entry_name(config)}."
         hint = _USE_ROUTER % config.database
     elif not routed and not all(map(_keeps_attributes, paths)):
         problem = (
@@ -227,12 +228,14 @@ def check_state_machines_are_routed(config: RaftConfig) -> Iterator[CheckMessage
 def models_beside_node(config: RaftConfig) -> list[type[Model]]:
     """The project's models that are read and written in the node's database."""
     ours = {*apps.get_app_config("raft_config").get_models()}
-    return [
-        model
-        for model in apps.get_models()
-        if model not in ours
-        and {router.db_for_read(model), router.db_for_write(model)} == {config.database}
-    ]
+    models = []
+    for model in apps.get_models():
+        if model in ours:
+            continue
+        aliases = {router.db_for_read(model), router.db_for_write(model)}
+        if aliases == {config.database}:
+            models.append(model)
+    return models
 
 
 def _keeps_attributes(path: str) -> bool:
@@ -247,7 +250,8 @@ def _keeps_attributes(path: str) -> bool:
 @checks.add
 def check_not_a_mirror(config: RaftConfig) -> Iterator[CheckMessage]:
     """E017: the project says that this alias is a replica of another."""
-    if primary := (connection_of(config).settings_dict.get("TEST") or {}).get("MIRROR"):
+    test_settings = connection_of(config).settings_dict.get("TEST") or {}
+    if primary := test_settings.get("MIRROR"):
         yield Error(
             f"{entry_name(config)} is a replica of {primary!r}, as its TEST MIRROR says.",
             hint=f"Set RAFT_CONFIG['DATABASE'] to {primary!r}, or to an alias of the node's own.",

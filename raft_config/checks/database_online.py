@@ -25,8 +25,6 @@ checks: Final = Checks()
 MIN_PACKET_BYTES: Final = 16 * 1024 * 1024
 """The default of MariaDB."""
 
-_LOGS_STATEMENTS: Final = ("ON", "ON", "STATEMENT")
-
 
 def _fetch_value(config: RaftConfig, sql: str) -> Any:
     return select(config.database, sql)[0][0]
@@ -79,12 +77,14 @@ def check_postgresql(config: RaftConfig) -> Iterator[CheckMessage]:
     if _fetch_value(config, "SHOW synchronous_commit") == "off":
         yield synchronous_commit_is_off(config)
     names = ("fsync", "full_page_writes")
-    if off := [name for name in names if _fetch_value(config, f"SHOW {name}") == "off"]:
+    off = [name for name in names if _fetch_value(config, f"SHOW {name}") == "off"]
+    if off:
         problem = (
             f"The server of {entry_name(config)} runs with {' and '.join(off)} off: a power cut "
             "can take back votes, or destroy the database."
         )
-        hint = f"Set {' and '.join(f'{name} = on' for name in off)} in postgresql.conf, and reload."
+        corrections = " and ".join(f"{name} = on" for name in off)
+        hint = f"Set {corrections} in postgresql.conf, and reload."
         yield error_or_warning(config, 14, problem, hint)
 
 
@@ -98,21 +98,24 @@ def check_mysql(config: RaftConfig) -> Iterator[CheckMessage]:
     E049: a node writes at READ COMMITTED, which a binary log of statements refuses.
     """
     entry = entry_name(config)
-    found: dict[str, str] = dict(select(config.database, "SHOW VARIABLES"))
+    variables: dict[str, str] = dict(select(config.database, "SHOW VARIABLES"))
     # After a crash, InnoDB rolls back the transactions that are missing from the binary log.
     # On MariaDB, innodb_flush_log_at_trx_commit = 3 is a stricter form of 1.
-    is_off = {
-        "innodb_flush_log_at_trx_commit": found["innodb_flush_log_at_trx_commit"] in ("0", "2"),
-        "sync_binlog": found["log_bin"] == "ON" and found["sync_binlog"] != "1",
-    }
-    if off := [name for name in is_off if is_off[name]]:
+    off = []
+    if variables["innodb_flush_log_at_trx_commit"] in ("0", "2"):
+        off.append("innodb_flush_log_at_trx_commit")
+    if variables["log_bin"] == "ON" and variables["sync_binlog"] != "1":
+        off.append("sync_binlog")
+    if off:
+        values = " and ".join(f"{name} = {variables[name]}" for name in off)
         problem = (
-            f"The server of {entry} runs with {' and '.join(f'{n} = {found[n]}' for n in off)}: a "
-            "power cut can take back votes and acknowledged changes."
+            f"The server of {entry} runs with {values}: a power cut can take back votes and "
+            "acknowledged changes."
         )
         hint = f"Set {' and '.join(off)} to 1, with SET GLOBAL and in the server's configuration."
         yield error_or_warning(config, 14, problem, hint)
-    if (found["log_bin"], found["sql_log_bin"], found.get("binlog_format")) == _LOGS_STATEMENTS:
+    has_binary_log = (variables["log_bin"], variables["sql_log_bin"]) == ("ON", "ON")
+    if has_binary_log and variables.get("binlog_format") == "STATEMENT":
         yield Error(
             f"The server of {entry} runs with binlog_format = STATEMENT: it refuses every change "
             "of a setting.",
@@ -121,14 +124,16 @@ def check_mysql(config: RaftConfig) -> Iterator[CheckMessage]:
             id="raft_config.E049",
         )
     own_alias = "Or give the node a second alias for the same database (RAFT_CONFIG['DATABASE'])."
-    charsets = {found[f"character_set_{scope}"] for scope in ("client", "connection", "results")}
+    scopes = ("client", "connection", "results")
+    charsets = {variables[f"character_set_{scope}"] for scope in scopes}
     if others := charsets - {"utf8mb4"}:
         yield Error(
             f"{entry} talks to its server in {min(others)}, which lacks some characters.",
             hint=f"Remove charset, or SET NAMES, from its OPTIONS. {own_alias}",
             id="raft_config.E042",
         )
-    if "READ-UNCOMMITTED" in (found.get("transaction_isolation"), found.get("tx_isolation")):
+    isolation_levels = (variables.get("transaction_isolation"), variables.get("tx_isolation"))
+    if "READ-UNCOMMITTED" in isolation_levels:
         yield Error(
             f"{entry} reads what is not committed yet.",
             hint=f"Remove isolation_level from its OPTIONS. {own_alias}",
@@ -136,8 +141,10 @@ def check_mysql(config: RaftConfig) -> Iterator[CheckMessage]:
         )
     # A row of the history has two values, and escaping can double each.
     largest = max(config.timing.max_command_bytes, config.timing.snapshot_chunk_bytes)
-    if int(found["max_allowed_packet"]) < (needed := max(MIN_PACKET_BYTES, 5 * largest)):
-        problem = f"The server of {entry} takes only {found['max_allowed_packet']} bytes at once."
+    needed = max(MIN_PACKET_BYTES, 5 * largest)
+    allowed = variables["max_allowed_packet"]
+    if int(allowed) < needed:
+        problem = f"The server of {entry} takes only {allowed} bytes at once."
         hint = f"Set max_allowed_packet to {needed} or more in the server's configuration."
         yield error_or_warning(config, 44, problem, hint)
 
@@ -145,7 +152,7 @@ def check_mysql(config: RaftConfig) -> Iterator[CheckMessage]:
 @checks.add
 def check_tables_are_our_own(config: RaftConfig) -> Iterator[CheckMessage]:
     """E/W018: two nodes with one database would share one vote, and count it twice."""
-    owner, members = _owner(config)
+    owner, members = _owner_and_members(config)
     if owner in (None, config.node_id):
         return
     problem = (
@@ -181,7 +188,8 @@ def check_values_were_brought_along(config: RaftConfig) -> Iterator[CheckMessage
     from ..storage.former_database import LeftBehind, left_behind  # noqa: PLC0415 - as below
     from ..storage.rebuild import has_changes  # noqa: PLC0415
 
-    is_used = _owner(config)[0] is not None and has_changes(config.database)
+    owner, _members = _owner_and_members(config)
+    is_used = owner is not None and has_changes(config.database)
     if not is_used and left_behind(config.database) is LeftBehind.SETTINGS:
         yield Warning(
             f"{entry_name(config)} has no settings, but DATABASES['default'] has. They are not "
@@ -195,7 +203,7 @@ def check_values_were_brought_along(config: RaftConfig) -> Iterator[CheckMessage
 @checks.add
 def check_tables_are_of_the_engine(config: RaftConfig) -> Iterator[CheckMessage]:
     """E029: the settings have to be moved from one engine to the other."""
-    owner, members = _owner(config)
+    owner, members = _owner_and_members(config)
     if owner is None or not members.voters:
         return
     followed = ETCD if members.is_only_voter(ETCD) else "raft"
@@ -212,7 +220,7 @@ def check_tables_are_of_the_engine(config: RaftConfig) -> Iterator[CheckMessage]
 @checks.add
 def check_peers_are_the_members(config: RaftConfig) -> Iterator[CheckMessage]:
     """W036: PEERS was changed, or nodes came and went without it."""
-    owner, members = _owner(config)
+    owner, members = _owner_and_members(config)
     if owner is None or config.engine == ETCD:
         return
     from ..conf.peers import differences  # noqa: PLC0415 - keeps startup fast
@@ -271,7 +279,7 @@ def check_stored_values_can_be_read(config: RaftConfig) -> Iterator[CheckMessage
 
 def _problem_with(setting: schema.Setting[Any], text: str | None) -> str:
     """Return why the encoded value, or a value in its rules, cannot be decoded; else ""."""
-    kept = inner_texts(text)[0]
+    kept, _meanwhile = inner_texts(text)
     if kept is None:
         return ""
     decode = setting.decode_given if has_conditions(kept) else setting.decode
@@ -302,7 +310,7 @@ def _stored_texts(config: RaftConfig) -> Iterator[tuple[str, str | None, int | N
             yield name, text, schedule_id
 
 
-def _owner(config: RaftConfig) -> tuple[str | None, Any]:
+def _owner_and_members(config: RaftConfig) -> tuple[str | None, Any]:
     """Return the id and members of the node that owns the tables, or (None, None).
 
     There is no owner before the node's first start.
@@ -313,4 +321,7 @@ def _owner(config: RaftConfig) -> tuple[str | None, Any]:
     if table not in connection_of(config).introspection.table_names():
         return None, None
     row = Node.objects.using(config.database).values_list("node_id", "configuration").first()
-    return (row[0], decode_configuration(row[1])) if row else (None, None)
+    if row is None:
+        return None, None
+    node_id, configuration = row
+    return node_id, decode_configuration(configuration)

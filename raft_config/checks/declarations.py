@@ -57,10 +57,12 @@ def check_declared(config: RaftConfig) -> Iterator[CheckMessage]:
     if schema.problems():
         return
     declared = schema.declared()
-    secrets = [
-        n for n, setting in declared.items() if setting.secret and not setting.is_from_environment
-    ]
-    if secrets and (problem := schema.obstacle()):
+    secrets = []
+    for name, setting in declared.items():
+        if setting.secret and not setting.is_from_environment:
+            secrets.append(name)
+    problem = schema.obstacle() if secrets else ""
+    if problem:
         yield Error(
             f"{', '.join(secrets)}: a secret {problem}",
             hint="Secrets are encrypted in the log and at rest. One that each node takes from its "
@@ -74,10 +76,10 @@ def check_declared(config: RaftConfig) -> Iterator[CheckMessage]:
         except ConfigurationError as error:
             hint = "Give a callable, or the dotted path to one ('shop.prices.forget')."
             yield Error(str(error), hint=hint, id="raft_config.E025")
-    left = [name for name, setting in declared.items() if not setting.group]
-    if left and config.fieldsets:
+    ungrouped = [name for name, setting in declared.items() if not setting.group]
+    if ungrouped and config.fieldsets:
         yield Warning(
-            f"{name_of('FIELDSETS')} leave out {', '.join(left)}.",
+            f"{name_of('FIELDSETS')} leave out {', '.join(ungrouped)}.",
             hint="Name them in a group there, or give each its group='...'.",
             id="raft_config.W027",
         )
@@ -95,13 +97,15 @@ def check_notify(config: RaftConfig) -> Iterator[CheckMessage]:
     """W047: a target would miss its messages; as an error, this would stop a deployment."""
     for problem in wrong_targets():
         yield Warning(problem, hint="Correct it, or remove it.", id="raft_config.W047")
-    groups = (
-        {} if schema.problems() else {setting.group_id: 0 for setting in schema.declared().values()}
-    )
+    groups: tuple[str, ...] = ()
+    if not schema.problems():
+        group_ids = [setting.group_id for setting in schema.declared().values()]
+        groups = tuple(dict.fromkeys(group_ids))
     for target in config.notify:
-        for group in sorted({*(target.groups or ())} - groups.keys()) if groups else ():
-            text = f"{name_of('NOTIFY')} has the group {group!r}, which has no setting."
-            yield Warning(text, hint=did_you_mean(group, groups), id="raft_config.W047")
+        if groups and target.groups:
+            for group in sorted(set(target.groups) - set(groups)):
+                text = f"{name_of('NOTIFY')} has the group {group!r}, which has no setting."
+                yield Warning(text, hint=did_you_mean(group, groups), id="raft_config.W047")
         try:
             if target.kind == "CALL":
                 load_callable(target.address, name_of("NOTIFY"))
@@ -113,7 +117,9 @@ def check_notify(config: RaftConfig) -> Iterator[CheckMessage]:
 @checks.add
 def check_removals(_config: RaftConfig) -> Iterator[CheckMessage]:
     """W048: a setting that is still declared after the day in its remove_after."""
-    for name, setting in () if schema.problems() else schema.declared().items():
+    if schema.problems():
+        return
+    for name, setting in schema.declared().items():
         if setting.is_overdue:
             yield Warning(
                 f"{name} was to be removed after {setting.remove_after}.",
@@ -125,7 +131,9 @@ def check_removals(_config: RaftConfig) -> Iterator[CheckMessage]:
 @checks.add
 def check_passwords(_config: RaftConfig) -> Iterator[CheckMessage]:
     """W055: a setting with a PasswordInput is masked, but anybody with a backup can read it."""
-    for name, setting in () if schema.problems() else schema.declared().items():
+    if schema.problems():
+        return
+    for name, setting in schema.declared().items():
         if setting.is_secret and not setting.secret:
             yield Warning(
                 f"{name} has a PasswordInput, so it is masked, but it is not stored encrypted.",
@@ -151,7 +159,9 @@ def check_plain_attributes(_config: RaftConfig) -> Iterator[CheckMessage]:
 @checks.add
 def check_item_types(_config: RaftConfig) -> Iterator[CheckMessage]:
     """I057: a list whose default is empty, so that nothing says whether 17 is a number or text."""
-    for name, setting in () if schema.problems() else schema.declared().items():
+    if schema.problems():
+        return
+    for name, setting in schema.declared().items():
         if setting.lacks_item_type:
             yield Info(
                 f"{name} is a list, and neither its default nor its type says what its items are.",
@@ -164,7 +174,8 @@ def check_item_types(_config: RaftConfig) -> Iterator[CheckMessage]:
 @checks.add
 def check_admin_site(_config: RaftConfig) -> Iterator[CheckMessage]:
     """W050: the app puts its pages only on Django's own admin site."""
-    if (sites := admin_sites()) and admin_path("storedvalue_changelist") is None:
+    sites = admin_sites()
+    if sites and admin_path("storedvalue_changelist") is None:
         yield Warning(
             f"The settings are not on any admin site of this project ({', '.join(sites)}).",
             hint="Call raft_config.admin.register(site) before site.urls is used. If nobody is to "

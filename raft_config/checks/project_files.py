@@ -61,18 +61,24 @@ class SourceFile:
     @cached_property
     def imports(self) -> dict[str, str]:
         """Map each imported name to its dotted path. `from a import *` has the key "a.*"."""
-        found = {}
+        paths = {}
         for node in self.nodes:
             if isinstance(node, ast.Import):
                 for alias in node.names:
-                    path = alias.name if alias.asname else alias.name.partition(".")[0]
-                    found[alias.asname or path] = path
+                    if alias.asname:
+                        paths[alias.asname] = alias.name
+                    else:
+                        package = alias.name.partition(".")[0]
+                        paths[package] = package
             elif isinstance(node, ast.ImportFrom):
                 module = "." * node.level + (node.module or "")
                 for alias in node.names:
                     path = f"{module}.{alias.name}"
-                    found[path if alias.name == "*" else alias.asname or alias.name] = path
-        return found
+                    if alias.name == "*":
+                        paths[path] = path
+                    else:
+                        paths[alias.asname or alias.name] = path
+        return paths
 
     def dotted_path(self, node: ast.AST) -> str:
         """The path of a name or attribute: `Flag.objects` may be "waffle.models.Flag.objects"."""
@@ -119,26 +125,27 @@ class ProjectFiles:
         walk = os.walk(
             top, onerror=lambda error: self.unreadable.append(error.filename), followlinks=True
         )
-        for name, below, files in walk:
+        for name, subfolders, files in walk:
             folder = Path(name)
             if "pyvenv.cfg" in files or folder.resolve() in seen:
-                below.clear()
+                subfolders.clear()
                 continue
             seen.add(folder.resolve())
-            has_templates = not (
-                template_folders.isdisjoint([folder, *folder.parents])
-                and TEMPLATE_FOLDERS.isdisjoint(folder.relative_to(top.parent).parts)
+            is_configured = not template_folders.isdisjoint([folder, *folder.parents])
+            has_templates = is_configured or any(
+                part in TEMPLATE_FOLDERS for part in folder.relative_to(top.parent).parts
             )
             # An app's templates may be in a folder such as templates/tests. So a template folder is
             # treated as code only if it contains Python files.
             is_code = not has_templates or any(name.endswith(".py") for name in files)
             left_out = FOREIGN + not_in_code if is_code else FOREIGN
             # Follow symlinks only for templates: other links may lead anywhere, such as to uploads.
-            below[:] = [
-                name
-                for name in _without(below, left_out)
-                if has_templates or name in TEMPLATE_FOLDERS or not (folder / name).is_symlink()
-            ]
+            to_visit = []
+            for subfolder in _without(subfolders, left_out):
+                may_follow_link = has_templates or subfolder in TEMPLATE_FOLDERS
+                if may_follow_link or not (folder / subfolder).is_symlink():
+                    to_visit.append(subfolder)
+            subfolders[:] = to_visit
             for file in _without(files, left_out):
                 yield folder / file, has_templates
 
@@ -149,14 +156,14 @@ def project_folders(*, or_current_folder: bool = False) -> list[Path]:
     Without a manage.py, the current folder is included only with `or_current_folder`, because it
     may be the root of the disk.
     """
-    found = [Path(app.path) for app in apps.get_app_configs()]
-    found += _template_folders()
+    folders = [Path(app.path) for app in apps.get_app_configs()]
+    folders += _template_folders()
     main = Path(getattr(sys.modules["__main__"], "__file__", None) or "")
     if main.name == "manage.py":
-        found.append(main.parent)
+        folders.append(main.parent)
     elif or_current_folder or Path("manage.py").is_file():
-        found.append(Path.cwd())
-    return [folder for folder in found if not _is_installed(folder)]
+        folders.append(Path.cwd())
+    return [folder for folder in folders if not _is_installed(folder)]
 
 
 def _is_installed(folder: Path) -> bool:
@@ -167,12 +174,19 @@ def _is_installed(folder: Path) -> bool:
 
 def _template_folders() -> set[Path]:
     """All template folders, including those that are named only in a loader's arguments."""
-    given = (Path(folder) for engine in engines.all() for folder in engine.template_dirs)
-    return {folder.resolve() for folder in (*given, *get_template_directories()) if folder.is_dir()}
+    folders = [Path(folder) for engine in engines.all() for folder in engine.template_dirs]
+    folders.extend(get_template_directories())
+    return {folder.resolve() for folder in folders if folder.is_dir()}
 
 
 def _without(names: Iterable[str], patterns: Iterable[str]) -> list[str]:
-    return sorted(name for name in names if not any(fnmatch(name, pattern) for pattern in patterns))
+    """Return the names that match none of the patterns, sorted."""
+    kept = []
+    for name in names:
+        is_excluded = any(fnmatch(name, pattern) for pattern in patterns)
+        if not is_excluded:
+            kept.append(name)
+    return sorted(kept)
 
 
 def _read(path: Path, words: tuple[str, ...]) -> SourceFile | None:

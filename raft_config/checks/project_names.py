@@ -91,7 +91,7 @@ class FlagUse(NamedTuple):
 def wrong_names_in(file: SourceFile) -> list[tuple[FlagUse, str]]:
     """Return (use, error message) for each use that would raise, in line order."""
     wrong = [*_wrong_flags(file), *_wrong_attributes(file)]
-    return sorted(wrong, key=lambda found: found[0].line)
+    return sorted(wrong, key=lambda pair: pair[0].line)
 
 
 def _wrong_attributes(file: SourceFile) -> Iterator[tuple[FlagUse, str]]:
@@ -155,15 +155,15 @@ def _flags_in_call(file: SourceFile, call: ast.Call) -> Iterator[FlagUse]:
     elif "flag_is_active" in function:  # a wrapper, such as flag_is_active_for_user(user, "beta")
         app = PROJECT
         arguments = named or call.args
-    literals = [argument for argument in arguments if _string_of(argument)]
+    literals = [argument for argument in arguments if _string_literal(argument)]
     if len(literals) == 1:
-        yield FlagUse(_string_of(literals[0]), file, literals[0].lineno, app, function)
+        yield FlagUse(_string_literal(literals[0]), file, literals[0].lineno, app, function)
 
     if function in {"as_view", "action"}:  # their keywords become attributes of the view
         for keyword in call.keywords:
             yield from _flag_in_attribute(file, keyword.arg, keyword.value)
     if function in {"Template", "from_string"} and call.args:
-        yield from _flags_in_template(file, _string_of(call.args[0]), call.args[0].lineno)
+        yield from _flags_in_template(file, _string_literal(call.args[0]), call.args[0].lineno)
 
 
 def _flags_in_class(file: SourceFile, node: ast.ClassDef) -> Iterator[FlagUse]:
@@ -176,31 +176,33 @@ def _flags_in_class(file: SourceFile, node: ast.ClassDef) -> Iterator[FlagUse]:
 
 
 def _flag_in_attribute(file: SourceFile, name: str | None, value: ast.expr) -> Iterator[FlagUse]:
-    if name in _MIXIN_ATTRIBUTES and (flag := _string_of(value)):
+    if name not in _MIXIN_ATTRIBUTES:
+        return
+    if flag := _string_literal(value):
         yield FlagUse(flag, file, value.lineno, _MIXIN_ATTRIBUTES[name], name)
 
 
 def _flags_in_template(file: SourceFile, text: str, first_line: int) -> Iterator[FlagUse]:
-    rendered = _NOT_RENDERED.sub(lambda found: "\n" * found[0].count("\n"), text)
+    rendered = _NOT_RENDERED.sub(lambda match: "\n" * match[0].count("\n"), text)
     tag_owners: dict[str, str] = {}  # both apps have a tag "flag", and the later `load` wins
-    for found in _LOAD_OR_FLAG.finditer(rendered):
-        if found["libraries"]:
-            for library in found["libraries"].split():
+    for match in _LOAD_OR_FLAG.finditer(rendered):
+        if match["libraries"]:
+            for library in match["libraries"].split():
                 if library == OURS:
                     tag_owners["flag"] = OURS
                 elif library == "waffle_tags":
                     tag_owners = dict.fromkeys(("flag", "switch", "sample"), WAFFLE)
             continue
-        line = first_line + rendered.count("\n", 0, found.start())
-        if found["function"]:  # in Jinja
-            yield FlagUse(found["argument"][1:-1], file, line, WAFFLE, found["function"])
-        elif app := tag_owners.get(found["tag"]):
-            yield FlagUse(found["name"][1:-1], file, line, app, found["tag"])
-        elif found["tag"] == "flag":  # the library may be among the engine's builtins
-            yield FlagUse(found["name"][1:-1], file, line, PROJECT, "flag")
+        line = first_line + rendered.count("\n", 0, match.start())
+        if match["function"]:  # in Jinja
+            yield FlagUse(match["argument"][1:-1], file, line, WAFFLE, match["function"])
+        elif app := tag_owners.get(match["tag"]):
+            yield FlagUse(match["name"][1:-1], file, line, app, match["tag"])
+        elif match["tag"] == "flag":  # the library may be among the engine's builtins
+            yield FlagUse(match["name"][1:-1], file, line, PROJECT, "flag")
 
 
-def _string_of(node: ast.AST) -> str:
+def _string_literal(node: ast.AST) -> str:
     """The value of a string literal; "" for anything else."""
     return node.value if isinstance(node, ast.Constant) and isinstance(node.value, str) else ""
 
@@ -219,10 +221,13 @@ def settings_named_in(file: SourceFile) -> set[str]:
     strings.update(quoted for _quote, quoted in _QUOTED.findall(text))
 
     settings = declared()
-    named = {present_names().get(word, word) for word in words & {*settings, *present_names()}}
+    known_names = {*settings, *present_names()}
+    named = {present_names().get(word, word) for word in words & known_names}
     # The setting SHOP_LIMIT of a `Settings` class can also be read as Shop.LIMIT.
     for owner in registry.classes:
-        named.update(found.name for short, found in attributes(owner).items() if short in words)
+        for attribute_name, attribute in attributes(owner).items():
+            if attribute_name in words:
+                named.add(attribute.name)
     named.update(use.name for use in flags_read_in(file))
     for argument in _TAG_ARGUMENT.findall(text):
         named.add(setting_name(argument.strip("\"'").removeprefix("!")))

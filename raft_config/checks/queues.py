@@ -25,11 +25,11 @@ def check_queue(config: RaftConfig) -> Iterator[CheckMessage]:
     if celery is None or not config.has_peers:
         return
     conf = celery.current_app.conf
-    found = sorted(set(_tick_queues(conf)))
+    queues = sorted(set(_tick_queues(conf)))
     is_shared = not str(conf.broker_url or "").startswith("memory:")
-    if is_shared and found and config.queue not in found:
+    if is_shared and queues and config.queue not in queues:
         yield Warning(
-            f"Celery sends the ticks of node {config.node_id!r} to the queue {', '.join(found)}. "
+            f"Celery sends the ticks of node {config.node_id!r} to the queue {', '.join(queues)}. "
             "On a shared broker, another node's worker takes them, and nothing drives this node.",
             hint="Use the schedule of raft_config.tasks.beat_schedule(), and start this node's "
             f"worker with -Q {config.queue} in addition to its other queues.",
@@ -45,7 +45,8 @@ def _tick_queues(conf: Any) -> Iterator[str]:
     """
     for entry in (conf.beat_schedule or {}).values():
         if entry.get("task") == TICK:
-            queue = (entry.get("options") or {}).get("queue") or _routed_queue(conf)
+            options = entry.get("options") or {}
+            queue = options.get("queue") or _routed_queue(conf)
             yield str(getattr(queue, "name", queue))
 
 
