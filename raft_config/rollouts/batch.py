@@ -36,25 +36,37 @@ Requests = list[tuple[Draw, Counts]]
 
 def stored_rollouts() -> dict[str, Rollout]:
     """All roll-outs by stored name, including those of settings that this code does not declare."""
-    texts = {
-        name: value.text for name, value in latest().stored.items() if has_conditions(value.text)
-    }
-    return {name: found for name, text in texts.items() if (found := state_in(name, text).rollout)}
+    rollouts = {}
+    for name, value in latest().stored.items():
+        if not has_conditions(value.text):
+            continue
+        rollout = state_in(name, value.text).rollout
+        if rollout:
+            rollouts[name] = rollout
+    return rollouts
 
 
 def tallies_of(counted: Iterable[tuple[Draw, Counts]]) -> dict[StepId, Tally]:
     """Sum these requests into one tally for each step."""
     steps: defaultdict[StepId, tuple[Requests, Requests]] = defaultdict(lambda: ([], []))
     for draw, counts in counted:
-        steps[draw.step][not draw.is_new].append((draw, counts))
-    return {step: Tally("", *step, *map(_group_of, groups)) for step, groups in steps.items()}
+        with_new, with_old = steps[draw.step]
+        if draw.is_new:
+            with_new.append((draw, counts))
+        else:
+            with_old.append((draw, counts))
+    tallies = {}
+    for step, (with_new, with_old) in steps.items():
+        tallies[step] = Tally("", *step, new=_group_of(with_new), old=_group_of(with_old))
+    return tallies
 
 
 def _group_of(requests: Requests) -> Group:
     by_id = Group.of([draw.bucket(counts) for draw, counts in requests])
     if not any(draw.client or draw.is_spare for draw, _counts in requests):
         return by_id
-    by_client = Group.of([draw.client_bucket(c) for draw, c in requests if not draw.is_spare])
+    client_buckets = [draw.client_bucket(counts) for draw, counts in requests if not draw.is_spare]
+    by_client = Group.of(client_buckets)
     return replace(by_client, rows=by_id.rows, client_rows=by_client.rows)
 
 
@@ -74,9 +86,10 @@ class Batch:
         """
         config = get_config()
         with self._lock:
-            self._collect(now)
+            self._collect_ended()
+            self._collect_unanswered(now)
             for rollout in rollouts:
-                step = rollout.id, rollout.step
+                step = (rollout.id, rollout.step)
                 if step in self._tallies or self._answered or rollout.id in due:
                     tally = Tally(config.node_id, *step) + self._tallies.get(step, Tally())
                     Tallies(config.database).add(tally, now, self._answered)
@@ -92,7 +105,7 @@ class Batch:
         except Exception as error:  # noqa: BLE001 - the process ends anyway
             logger.warning("The last counts of this process for a roll-out are lost: %r", error)
 
-    def _collect(self, now: float) -> None:
+    def _collect_ended(self) -> None:
         counted: Requests = []
         for _ in range(len(counting.ended)):
             visit, counts, ended_at = counting.ended.popleft()
@@ -104,19 +117,29 @@ class Batch:
             counted += [(draw, counts) for draw in visit.counted_draws() if draw not in settled]
         for tally in tallies_of(counted).values():
             self._add(tally)
+
+    def _collect_unanswered(self, now: float) -> None:
         for visit in counting.running.copy():
             age = time.monotonic() - visit.begun_at
-            for draw in visit.counted_draws() if age >= UNANSWERED_SECONDS else ():
-                if not draw.is_spare and draw not in visit.stored:
-                    key = visit.stored[draw] = secrets.token_hex(6)
-                    failed_at = round(now - age + ANSWER_SECONDS + REPORT_SECONDS)
-                    group = Group(unanswered={key: (failed_at, *draw.bucket(FAILURE))})
-                    groups = (group, Group()) if draw.is_new else (Group(), group)
-                    self._add(Tally("", *draw.step, *groups))
+            if age < UNANSWERED_SECONDS:
+                continue
+            for draw in visit.counted_draws():
+                if draw.is_spare or draw in visit.stored:
+                    continue
+                key = secrets.token_hex(6)
+                visit.stored[draw] = key
+                failed_at = round(now - age + ANSWER_SECONDS + REPORT_SECONDS)
+                group = Group(unanswered={key: (failed_at, *draw.bucket(FAILURE))})
+                if draw.is_new:
+                    self._add(Tally("", *draw.step, new=group))
+                else:
+                    self._add(Tally("", *draw.step, old=group))
 
     def _add(self, tally: Tally) -> None:
-        step = tally.rollout, tally.step
-        self._tallies[step] = tally + self._tallies[step] if step in self._tallies else tally
+        step = (tally.rollout, tally.step)
+        if step in self._tallies:
+            tally = tally + self._tallies[step]
+        self._tallies[step] = tally
 
 
 batch: Final = Batch()

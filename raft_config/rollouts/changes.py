@@ -89,13 +89,13 @@ class RolloutChange(ChangePlan):
         try:
             return delivery.send(self.unapproved_command(author), author.timeout_seconds)
         except ConflictError:  # A step was taken just now. Stop the roll-out all the same.
-            again = plan_action(self.names[0], self.action, expected_index=self.expected_index)
-            return again.make(author.after_conflict())
+            new_plan = plan_action(self.names[0], self.action, expected_index=self.expected_index)
+            return new_plan.make(author.after_conflict())
 
     def unapproved_command(self, author: Author) -> Command:
         # A take-back is not validated: visitors outside the roll-out have had that value all along.
-        made = Encoded(dict(self.texts), {}) if self.action == TAKE_BACK else self.encoded()
-        return gate.with_summary(self.command(author, made), self.summary)
+        values = Encoded(dict(self.texts), {}) if self.action == TAKE_BACK else self.encoded()
+        return gate.with_summary(self.command(author, values), self.summary)
 
 
 @hides_secrets
@@ -115,10 +115,18 @@ def start(
     with a share waits for evidence. Raises as `config.set`.
     """
     delivery.read_latest(name, options.get("timeout_seconds"))
-    limits: dict[str, Any] = {"min_requests": min_requests, "expected_index": expected_index}
-    return propose_plan(
-        lambda: plan_rollout(name, value, steps, guard=guard, **limits), options
-    ).index
+
+    def make_plan() -> ChangePlan:
+        return plan_rollout(
+            name,
+            value,
+            steps,
+            guard=guard,
+            min_requests=min_requests,
+            expected_index=expected_index,
+        )
+
+    return propose_plan(make_plan, options).index
 
 
 @hides_secrets
@@ -132,13 +140,16 @@ def plan_rollout(
     expected_index: int | None = None,
 ) -> ChangePlan:
     """What `start` would do; it changes nothing. Raises InvalidCommandError, ValidationError."""
-    setting, loaded, planned = known_setting(name), latest(), _steps(name, steps)
+    setting = known_setting(name)
+    loaded = latest()
+    parsed_steps = _parse_steps(name, steps)
     state = current_states([name], loaded.stored)[name]
     _require_startable(state)
     if isinstance(value, Conditional) or (min_requests is not None and min_requests < 1):
         problem = noop("A roll-out needs one value without conditions, and min_requests above 0.")
         raise InvalidCommandError(problem)
-    new = setting.decode(text := encoded({name: value})[name])
+    text = encoded({name: value})[name]
+    new = setting.decode(text)
     present = state.conditional or Conditional(state.value)
     # Always store the salt. Earlier releases cannot read it, so the roll-out is refused until all
     # members are upgraded.
@@ -151,21 +162,31 @@ def plan_rollout(
     elif before and not state.problem:
         # Encode it again: it may be encrypted with a key that is about to be retired.
         before = setting.encode(present.value)
-    rollout = Rollout("", text, before, planned, has_guard=guard, defers_evidence=not min_requests)
-    rollout = replace(rollout, min_requests=min_requests or MIN_REQUESTS)
+    rollout = Rollout(
+        id="",
+        value=text,
+        before=before,
+        steps=parsed_steps,
+        has_guard=guard,
+        min_requests=min_requests or MIN_REQUESTS,
+        defers_evidence=not min_requests,
+    )
     values = []
-    for step in planned:  # check every step now, not when it is reached
-        values.append(present := widened(present, step.condition, new))
+    for step in parsed_steps:  # check every step now, not when it is reached
+        present = widened(present, step.condition, new)
+        values.append(present)
         check_attributes({name: present})
         _require_room(name, rollout.added_to(encoded({name: present})[name]))
     # The stored value shows only the first step, so the summary lists all steps for the history.
-    listed = ", ".join(f"{step.condition} ({step.duration})" for step in planned)
+    listed = ", ".join(f"{step.condition} ({step.duration})" for step in parsed_steps)
     summary = _("Roll-out: %s, then everybody.") % shorten(listed, 400)
+    if not guard:
+        summary += " " + _("It has no guard.")
     return ChangePlan(
         {name: values[0]},
         expected={name: state.index if expected_index is None else expected_index},
         rollouts={name: rollout},
-        summary=summary if guard else f"{summary} {_('It has no guard.')}",
+        summary=summary,
     )
 
 
@@ -185,7 +206,8 @@ def _require_room(name: str, text: str) -> None:
     """Raise if a step is too large. It stores both values, and the new one once per condition."""
     limit = get_config().timing.max_command_bytes
     data = encode_command(Command("", {name: text}), limit - _ENTRY_OVERHEAD_BYTES)
-    if (size := len(data) + _ENTRY_OVERHEAD_BYTES) > limit:
+    size = len(data) + _ENTRY_OVERHEAD_BYTES
+    if size > limit:
         problem = noop(
             "%(name)s is too large for this roll-out: a step takes %(size)s bytes in the log, and "
             "an entry has room for %(limit)s (MAX_COMMAND_BYTES). Use only steps that are shares, "
@@ -213,49 +235,50 @@ def plan_action(name: str, action: str, *, expected_index: int | None = None) ->
     return replace(plan, expected_index=expected_index)
 
 
-def command_for(found: RolloutStatus, action: str, author: Author) -> Command:
-    """The command for an action that needs no approval: stopping, or taking a planned step.
+def command_for(current: RolloutStatus, action: str, author: Author) -> Command:
+    """The command for an action that needs no approval: stopping, or taking a step that is due.
 
     Raises InvalidCommandError, and ValidationError if the new value is no longer valid.
     """
-    return _plan_for(found, action).unapproved_command(author)
+    return _plan_for(current, action).unapproved_command(author)
 
 
 def _under_way(name: str, expected_index: int | None) -> RolloutStatus:
-    found = status(name)
-    if found is None or found.is_over:
+    current = status(name)
+    if current is None or current.is_over:
         raise InvalidCommandError(noop("No roll-out of %(name)s is under way."), name=name)
-    if expected_index not in (None, found.index):
+    if expected_index not in (None, current.index):
         raise ConflictError((name,))
-    return found
+    return current
 
 
-def _plan_for(found: RolloutStatus, action: str) -> RolloutChange:
-    name, rollout = found.name, found.rollout
-    plan = RolloutChange({}, expected={name: found.index}, action=action)
+def _plan_for(current: RolloutStatus, action: str) -> RolloutChange:
+    name = current.name
+    rollout = current.rollout
+    plan = RolloutChange({}, expected={name: current.index}, action=action)
     if action == TAKE_BACK:
-        plan = replace(plan, summary=found.progress.verdict or _("Taken back."))
+        plan = replace(plan, summary=current.progress.verdict or _("Taken back."))
         # Keep a temporary value running, unless it would keep giving some visitors the new value.
-        plan = replace(
-            plan, nests=found.state == INTERRUPTED and not found.is_within_temporary_value
-        )
+        nests = current.state == INTERRUPTED and not current.is_within_temporary_value
+        plan = replace(plan, nests=nests)
         if rollout.before is None:
             return replace(plan, reset=(name,))
         return replace(plan, texts={name: rollout.before})
-    if found.state == INTERRUPTED:
+    if current.state == INTERRUPTED:
         problem = noop(
             "The roll-out of %(name)s goes on when its temporary value has ended. Until then it "
             "can only be taken back."
         )
         raise InvalidCommandError(problem, name=name)
-    if found.state == OFF:
+    if current.state == OFF:
         problem = noop("The roll-out of %(name)s is held while the setting is switched off.")
         raise InvalidCommandError(problem, name=name)
     if action != NEXT:
         rollout = replace(rollout, is_paused=action == PAUSE)
         summary = _("Roll-out paused.") if rollout.is_paused else _("Roll-out continued.")
-        return replace(plan, texts={name: rollout.added_to(found.text)}, summary=summary)
-    value, present = _decoded(name, rollout.value), _decoded(name, found.text)
+        return replace(plan, texts={name: rollout.added_to(current.text)}, summary=summary)
+    value = _decode(name, rollout.value)
+    present = _decode(name, current.text)
     if rollout.is_at_last_step:
         return replace(
             plan, values={name: finished(present, value)}, summary=_("Roll-out finished.")
@@ -263,22 +286,22 @@ def _plan_for(found: RolloutStatus, action: str) -> RolloutChange:
     rollout = replace(rollout, step=rollout.step + 1, is_paused=False)
     values = {name: widened(present, rollout.steps[rollout.step].condition, value)}
     summary = f"{rollout.step_in_words}."
-    if found.verdict.outcome is GuardOutcome.DEFERS:
-        rollout = replace(rollout, deferred_steps=(*rollout.deferred_steps, found.rollout.step))
+    if current.verdict.outcome is GuardOutcome.DEFERS:
+        rollout = replace(rollout, deferred_steps=(*rollout.deferred_steps, current.rollout.step))
         summary += " " + _("The step before had too few requests to judge, and no sign of harm.")
     return replace(plan, values=values, rollouts={name: rollout}, summary=summary)
 
 
-def _decoded(name: str, text: str) -> Any:
+def _decode(name: str, text: str) -> Any:
     try:
         return declared()[name].decode_given(text)
     except SchemaError as error:  # a deployment has changed the type
         raise _invalid(name, error) from error
 
 
-def _steps(name: str, given: Iterable[tuple[str, str | timedelta]]) -> tuple[Step, ...]:
+def _parse_steps(name: str, pairs: Iterable[tuple[str, str | timedelta]]) -> tuple[Step, ...]:
     steps = []
-    for condition, duration in given:
+    for condition, duration in pairs:
         try:
             length = duration if isinstance(duration, timedelta) else parse_duration(str(duration))
         except (ValueError, ValidationError):

@@ -18,10 +18,14 @@ _FORWARDED_FOR: Final = re.compile(r'\bfor="?([^";]+)', re.IGNORECASE)
 
 def client_of(request: HttpRequest) -> str:
     """The client's address, as the first proxy saw it, and its User-Agent."""
-    hops = next(filter(None, map(request.META.get, _ADDRESS_KEYS)), "")
+    hops = ""
+    for key in _ADDRESS_KEYS:
+        if request.META.get(key):
+            hops = request.META[key]
+            break
     address = str(hops).partition(",")[0].strip()
-    if found := _FORWARDED_FOR.search(address):
-        address = found[1]
-    if found := _WITH_PORT.fullmatch(address):  # each connection has another port
-        address = found["v4"] or found["v6"]
+    if match := _FORWARDED_FOR.search(address):
+        address = match[1]
+    if match := _WITH_PORT.fullmatch(address):  # each connection has another port
+        address = match["v4"] or match["v6"]
     return f"{address} {request.META.get('HTTP_USER_AGENT', '')}"

@@ -66,10 +66,12 @@ class Draw(NamedTuple):
 
     def bucket(self, counts: Counts) -> Bucket:
         chance = min(max(round(self.chance * CERTAIN), 1), CERTAIN - 1)
-        chance = chance if self.is_new else CERTAIN - chance
+        if not self.is_new:
+            chance = CERTAIN - chance
         digest = hashlib.sha256(ascii((self.step[0], self.visitor_id)).encode()).digest()
         number = int.from_bytes(digest[:8], "big") % bucket_count(chance)
-        return Bucket(chance, number, int.from_bytes(digest[8:12], "big"), *counts)
+        mark = int.from_bytes(digest[8:12], "big")
+        return Bucket(chance, number, mark, *counts)
 
 
 class Counts(NamedTuple):
@@ -86,8 +88,11 @@ class Counts(NamedTuple):
         """The counts of a single request."""
         if status >= HTTPStatus.INTERNAL_SERVER_ERROR or seconds > ANSWER_SECONDS:
             return FAILURE
-        is_refused = status >= HTTPStatus.BAD_REQUEST
-        return cls(1, 0, int(is_refused), int(status in _REDIRECTS), round(seconds * 1_000_000))
+        return cls(
+            refused=int(status >= HTTPStatus.BAD_REQUEST),
+            redirected=int(status in _REDIRECTS),
+            microseconds=round(seconds * 1_000_000),
+        )
 
 
 FAILURE: Final = Counts(failed=1)
@@ -103,31 +108,36 @@ class Counted(Conditional):
     """The position of the share among the conditions."""
 
     def case_for(self, visitor: VisitorFacts, salt: str) -> tuple[str, Any]:
-        found = super().case_for(visitor, salt)
+        decided_by, value = super().case_for(visitor, salt)
         served = cast("Visitor", visitor).served()
-        if served and not served.is_answered and (draw := self.draw_of(visitor, found[0])):
+        if not served or served.is_answered:
+            return decided_by, value
+        draw = self.draw_of(visitor, decided_by)
+        if draw:
             if not isinstance(served.visit, Visit):
                 served.visit = Visit()
             served.visit.note(_with_sender(draw, cast("Visitor", visitor), served))
-        return found
+        return decided_by, value
 
     def draw_of(self, visitor: VisitorFacts, decided_by: str) -> Draw | None:
         """The visitor's draw; None unless the share alone decided, and could go either way."""
         conditions = [condition for _text, condition, _value in self.rules]
-        share, text = conditions[self.watched], self.rules[self.watched][0]
+        text, share, _value = self.rules[self.watched]
         if decided_by not in ("", text) or not share.is_meant_for(visitor):
             return None
         if any(condition.is_meant_for(visitor) for condition in conditions[self.watched + 1 :]):
             return None  # the visitor would have had the new value anyway
         visitor_id = share.id_of(visitor)
         chance = chance_of(visitor, share, conditions[: self.watched])
-        is_by_chance = visitor_id and chance < 1
-        return Draw(self.step, visitor_id, bool(decided_by), chance) if is_by_chance else None
+        if visitor_id and chance < 1:
+            return Draw(self.step, visitor_id, is_new=bool(decided_by), chance=chance)
+        return None
 
 
 def _with_sender(draw: Draw, visitor: Visitor, served: RequestVisitor) -> Draw:
     """Mark the draw if its id is anonymous, and add the client if the request had no cookie."""
-    if (request := served.request) is None:
+    request = served.request
+    if request is None:
         return draw
     if draw.visitor_id in (visitor.new_id, served.new_id):
         return draw._replace(is_anonymous=True, client=client_of(request))
@@ -139,9 +149,11 @@ def counted(name: str, conditional: Conditional, text: str) -> Conditional:
     rollout = state_in(name, text).rollout
     if not (rollout and rollout.has_guard):
         return conditional
-    if (watched := watched_case(parse_cases(text)[2])) is None:
+    _type, _value, cases = parse_cases(text)
+    watched = watched_case(cases)
+    if watched is None:
         return conditional
-    step = rollout.id, rollout.step
+    step = (rollout.id, rollout.step)
     return Counted(conditional.value, conditional.cases, conditional.salt, step, watched)
 
 
@@ -167,8 +179,8 @@ class Visit:
         _store_counts()
 
     def note(self, draw: Draw) -> None:
-        of_step = sum(other.step == draw.step for other in self.draws)
-        if draw not in self.draws and of_step < MAX_VISITORS:
+        draws_in_step = sum(other.step == draw.step for other in self.draws)
+        if draw not in self.draws and draws_in_step < MAX_VISITORS:
             self.draws += (draw,)
 
     def counted_draws(self) -> Iterator[Draw]:
@@ -177,10 +189,13 @@ class Visit:
         A client with an API token is anonymous to middleware, but a user in the view. Such a
         request counts once, for the user.
         """
-        taken = {draw.step for draw in self.draws if not draw.is_anonymous}
+        counted_steps = {draw.step for draw in self.draws if not draw.is_anonymous}
         for draw in self.draws:
-            yield draw._replace(is_spare=True) if draw.is_anonymous and draw.step in taken else draw
-            taken.add(draw.step)
+            if draw.is_anonymous and draw.step in counted_steps:
+                yield draw._replace(is_spare=True)
+            else:
+                yield draw
+            counted_steps.add(draw.step)
 
     def cancel(self, request: HttpRequest) -> None:
         """Count a request whose client has left: not as failed, but with the time it waited."""
@@ -206,9 +221,11 @@ class Visit:
             self._count(FAILURE)
 
     def _count(self, counts: Counts) -> None:
-        before, self._counts = self._counts or Counts(requests=0), counts
+        before = self._counts or Counts(requests=0)
+        self._counts = counts
         running.discard(self)
-        ended.append((self, Counts(*map(sub, counts, before)), time.monotonic()))
+        difference = Counts(*map(sub, counts, before))
+        ended.append((self, difference, time.monotonic()))
 
     def _watch(self, parts: Iterator[bytes]) -> Iterator[bytes]:
         try:

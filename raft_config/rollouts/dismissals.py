@@ -33,7 +33,8 @@ def dismiss(take_back: Record) -> None:
 
     A ConflictError means that somebody has just dismissed another take-back.
     """
-    stored, oldest = get_node().storage.values([DISMISSED]), time.time() - TAKE_BACK_SECONDS
+    stored = get_node().storage.values([DISMISSED])
+    oldest = time.time() - TAKE_BACK_SECONDS
     times = {name: at for name, at in _times(stored).items() if at > oldest}
     times[take_back.name] = take_back.note.changed_at
     expected = stored[DISMISSED].index if stored else 0

@@ -77,18 +77,18 @@ class Measure:
     """The smallest excess that is worth a person's time, for harm that may be intended."""
     is_time: bool = False
 
-    def is_notable(self, found: Comparison) -> bool:
-        new, old = found.new.value, found.old.value
+    def is_notable(self, rates: Comparison) -> bool:
+        new, old = rates.new.value, rates.old.value
         if self is FAILED:
             return True
         # A high rate cannot double, so getting halfway from the old rate to 100 % counts too.
         allowed = self.factor * old if self.is_time else min(self.factor * old, (1 + old) / 2)
         return new > allowed + self.least
 
-    def is_shown_harmless(self, found: Comparison, min_requests: int) -> bool:
-        if found.most_excess(self.factor) > self.margin / min_requests:
+    def is_shown_harmless(self, rates: Comparison, min_requests: int) -> bool:
+        if rates.most_excess(self.factor) > self.margin / min_requests:
             return False
-        return self is not FAILED or found.new.limit(1) < HALF
+        return self is not FAILED or rates.new.limit(1) < HALF
 
     def in_words(self, rate: float) -> str:
         if self.is_time:
@@ -158,75 +158,91 @@ def judge(tally: Tally, rollout: Rollout, *, gap: str = "", can_defer: bool = Fa
     `gap` is a sentence that names the nodes whose counts are missing. With a gap, the remaining
     counts can show harm, but cannot make the step pass.
     """
-    found = compared(tally)
-    if harm := _harm(tally, found, rollout):
+    comparisons = compared(tally)
+    if harm := _harm(tally, comparisons, rollout):
         return harm
-    # these requests may never end
-    if is_open := bool(tally.new.unanswered or tally.old.unanswered):
+    has_unanswered = bool(tally.new.unanswered or tally.old.unanswered)
+    if has_unanswered:  # these requests may never end
         tally = tally.settled(math.inf)
-        found = compared(tally)
+        comparisons = compared(tally)
     clients = tally.by_client
-    of_clients = found if clients == tally else compared(clients)
-    verdict = _doubt(clients, of_clients, rollout) or _doubt(tally, found, rollout)
+    client_comparisons = comparisons if clients == tally else compared(clients)
+    verdict = _doubt(clients, client_comparisons, rollout) or _doubt(tally, comparisons, rollout)
     if not verdict and gap:
         verdict = Verdict(GuardOutcome.WAITS, gap)
     elif not verdict:
-        verdict = _lack(clients, of_clients, rollout.min_requests)
+        verdict = _missing_evidence(clients, client_comparisons, rollout.min_requests)
         # Without any request, nothing shows that the guard could watch the next step.
         if verdict and can_defer and (tally.new.requests or tally.old.requests):
             verdict = verdict._replace(outcome=GuardOutcome.DEFERS)
-    if verdict and is_open and verdict.key == FAILED.key:
+    if not verdict:
+        return Verdict(GuardOutcome.PASSES, _("The counts show that the new value does no harm."))
+    if has_unanswered and verdict.key == FAILED.key:
         note = _("That includes requests which have no answer yet.")
         return verdict._replace(reason=f"{verdict.reason} {note}")
-    return verdict or Verdict(
-        GuardOutcome.PASSES, _("The counts show that the new value does no harm.")
-    )
+    return verdict
 
 
-def _harm(tally: Tally, found: Mapping[Measure, Comparison], rollout: Rollout) -> Verdict | None:
-    steps, failures = len(rollout.steps), found[FAILED]
+def _harm(
+    tally: Tally, comparisons: Mapping[Measure, Comparison], rollout: Rollout
+) -> Verdict | None:
+    steps = len(rollout.steps)
+    failures = comparisons[FAILED]
     if failures.evidence >= PROOF * steps:
         weighted = _("Adjusted for heavy users, that is %(new)s against %(old)s.")
         reason = f"{counts_in_words(tally)} {weighted % _facts(FAILED, failures)}"
         return Verdict(GuardOutcome.FAILS, reason, FAILED.key)
-    for measure, rates in found.items():
+    for measure, rates in comparisons.items():
         is_proven = rates.evidence >= PROOF_TO_HOLD * steps and measure.is_notable(rates)
-        if is_proven or _is_plain(tally, measure, rates, rollout.min_requests):
-            return Verdict(GuardOutcome.HELD, _both(measure, rates), measure.key)
-    if (groups := sizes(tally)).evidence >= PROOF_TO_HOLD * steps:
-        return Verdict(GuardOutcome.HELD, _mismatch(groups), VISITORS)
+        if is_proven or _is_obvious(tally, measure, rates, rollout.min_requests):
+            return Verdict(GuardOutcome.HELD, _rates_in_words(measure, rates), measure.key)
+    groups = sizes(tally)
+    if groups.evidence >= PROOF_TO_HOLD * steps:
+        return Verdict(GuardOutcome.HELD, _mismatch_in_words(groups), VISITORS)
     return None
 
 
-def _is_plain(tally: Tally, measure: Measure, rates: Comparison, min_requests: int) -> bool:
+def _is_obvious(tally: Tally, measure: Measure, rates: Comparison, min_requests: int) -> bool:
     """Whether the harm is obvious, although there are too few visitors for statistical proof.
 
     At least two buckets must be harmed, because one alone may be a stuck client.
     """
-    line = 10 * rates.old.value + measure.least if measure.is_time else rates.old.value + HALF
-    if rates.new.value < line or sum(b.requests >= FULL_WEIGHT for b in tally.old.buckets) <= 1:
+    threshold = 10 * rates.old.value + measure.least if measure.is_time else rates.old.value + HALF
+    if rates.new.value < threshold:
         return False
-    counted = map(measure.counter, tally.new.buckets)
-    harmed = [n for total, n in counted if n >= FULL_WEIGHT and total >= line * n]
-    return len(harmed) > 1 and sum(harmed) >= min_requests
+    full_old_buckets = sum(bucket.requests >= FULL_WEIGHT for bucket in tally.old.buckets)
+    if full_old_buckets <= 1:
+        return False
+    harmed_requests = []
+    for bucket in tally.new.buckets:
+        total, requests = measure.counter(bucket)
+        if requests >= FULL_WEIGHT and total >= threshold * requests:
+            harmed_requests.append(requests)
+    return len(harmed_requests) > 1 and sum(harmed_requests) >= min_requests
 
 
-def _doubt(tally: Tally, found: Mapping[Measure, Comparison], rollout: Rollout) -> Verdict | None:
-    for measure, rates in found.items():
+def _doubt(
+    tally: Tally, comparisons: Mapping[Measure, Comparison], rollout: Rollout
+) -> Verdict | None:
+    for measure, rates in comparisons.items():
         if rates.evidence >= DOUBT and measure.is_notable(rates):
             reason = _("The new value seems to be worse, but it is too early to say.")
-            return Verdict(GuardOutcome.DOUBTS, f"{reason} {_both(measure, rates)}", measure.key)
+            return Verdict(
+                GuardOutcome.DOUBTS, f"{reason} {_rates_in_words(measure, rates)}", measure.key
+            )
     # One stuck client can make half of the requests of a small share, so allow for that. But not at
     # the last share: that client could be the largest customer, and the value goes to everybody
     # next.
-    may_be_one_client = found[FAILED].new.value < HALF and has_later_share(rollout)
+    may_be_one_client = comparisons[FAILED].new.value < HALF and has_later_share(rollout)
     if tally.new.failed >= HALF * tally.new.requests > 0 and not may_be_one_client:
         reason = _("At least half of the requests fail with the new value.")
         return Verdict(GuardOutcome.DOUBTS, f"{reason} {counts_in_words(tally)}", FAILED.key)
     return None
 
 
-def _lack(tally: Tally, found: Mapping[Measure, Comparison], min_requests: int) -> Verdict | None:
+def _missing_evidence(
+    tally: Tally, comparisons: Mapping[Measure, Comparison], min_requests: int
+) -> Verdict | None:
     """What is still missing to show that there is no harm; None if nothing is."""
     if not (tally.new.requests or tally.old.requests):
         reason = _(
@@ -234,28 +250,32 @@ def _lack(tally: Tally, found: Mapping[Measure, Comparison], min_requests: int) 
             "setting, but not tasks or commands."
         )
         return Verdict(GuardOutcome.WAITS, reason, VISITORS)
-    if min(new := visitors(tally.new), old := visitors(tally.old)) < MIN_VISITORS:
+    new, old = visitors(tally.new), visitors(tally.old)
+    if min(new, old) < MIN_VISITORS:
         reason = _(
             "Too few visitors: %(new)s with the new value and %(old)s with the old one. Each value "
             "needs %(needed)s."
         )
         if any(bucket.lowest_mark >= MARKS for bucket in tally.new.buckets):
             reason += " " + _("A client without cookies, such as a health check, counts once.")
-        return Verdict(GuardOutcome.WAITS, _filled(reason, new, old, MIN_VISITORS), VISITORS)
-    if min(new := tally.new.requests, old := tally.old.requests) < min_requests:
+        return Verdict(GuardOutcome.WAITS, _fill_in(reason, new, old, MIN_VISITORS), VISITORS)
+    new, old = tally.new.requests, tally.old.requests
+    if min(new, old) < min_requests:
         reason = _(
             "Too few requests: %(new)s with the new value and %(old)s with the old one. Each value "
             "needs at least %(needed)s."
         )
-        return Verdict(GuardOutcome.WAITS, _filled(reason, new, old, min_requests), VISITORS)
-    for measure, rates in found.items():
+        return Verdict(GuardOutcome.WAITS, _fill_in(reason, new, old, min_requests), VISITORS)
+    for measure, rates in comparisons.items():
         if not measure.is_shown_harmless(rates, min_requests):
             reason = _("More requests are needed to show that the new value does no harm.")
-            return Verdict(GuardOutcome.WAITS, f"{reason} {_both(measure, rates)}", measure.key)
+            return Verdict(
+                GuardOutcome.WAITS, f"{reason} {_rates_in_words(measure, rates)}", measure.key
+            )
     return None
 
 
-def _filled(sentence: str, new: int, old: int, needed: int) -> str:
+def _fill_in(sentence: str, new: int, old: int, needed: int) -> str:
     return sentence % {"new": _number(new), "old": _number(old), "needed": _number(needed)}
 
 
@@ -282,15 +302,19 @@ def figures(tally: Tally, verdict: Verdict) -> tuple[Figure, ...]:
 
 def counts_in_words(tally: Tally) -> str:
     """The requests and failures of both values."""
-    numbers = {"failed": tally.new.failed, "requests": tally.new.requests}
-    numbers |= {"old_failed": tally.old.failed, "old_requests": tally.old.requests}
+    numbers = {
+        "failed": tally.new.failed,
+        "requests": tally.new.requests,
+        "old_failed": tally.old.failed,
+        "old_requests": tally.old.requests,
+    }
     return _(
         "%(failed)s of %(requests)s requests failed with the new value, %(old_failed)s of "
         "%(old_requests)s with the old one."
     ) % {name: _number(number) for name, number in numbers.items()}
 
 
-def _both(measure: Measure, rates: Comparison) -> str:
+def _rates_in_words(measure: Measure, rates: Comparison) -> str:
     sentence = _("%(what)s: %(new)s with the new value, %(old)s with the old one.")
     return sentence % _facts(measure, rates)
 
@@ -300,7 +324,7 @@ def _facts(measure: Measure, rates: Comparison) -> dict[str, str]:
     return {"what": str(measure.label), "new": new, "old": old}
 
 
-def _mismatch(groups: Sizes) -> str:
+def _mismatch_in_words(groups: Sizes) -> str:
     numbers = {"new": groups.new, "all": groups.new + groups.old, "expected": groups.expected}
     return _(
         "About %(new)s of %(all)s visitors were counted with the new value, but the share predicts "

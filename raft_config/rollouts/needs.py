@@ -40,7 +40,8 @@ class Estimate(NamedTuple):
 
 def requirement(rollout: Rollout, text: str) -> str:
     """What the remaining steps need; "" if none is watched. `text` is the stored value."""
-    if not (numbers := steps_that_need_evidence(rollout, text)):
+    numbers = steps_that_need_evidence(rollout, text)
+    if not numbers:
         return ""
     # The upper limit of a rate without any failure is DEVIATIONS² / requests.
     requests = DEVIATIONS**2 / min(FAILED.margin / rollout.min_requests, HALF)
@@ -63,7 +64,8 @@ def point_of(tally: Tally, now: float) -> Point:
     groups = tally.new.by_client, tally.old.by_client
     new, old = (group.failed / group.requests if group.requests else None for group in groups)
     requests = sum(group.requests for group in groups)
-    return Point(now, tally.step, new, old, requests, sum(map(visitors, groups)))
+    visitor_count = sum(visitors(group) for group in groups)
+    return Point(now, tally.step, new=new, old=old, requests=requests, visitors=visitor_count)
 
 
 def estimate(tally: Tally, rollout: Rollout, share: float, points: Sequence[Point]) -> Estimate:
@@ -72,14 +74,19 @@ def estimate(tally: Tally, rollout: Rollout, share: float, points: Sequence[Poin
     The present rate is taken from the later half of the step's `points`. `share` is the chance
     that a visitor gets the new value.
     """
-    points = [point for point in points if point.step == rollout.step and point.visitors >= 0]
+    points = [point for point in points if point.step == rollout.step]
+    points = [point for point in points if point.visitors >= 0]  # -1 if they were not counted
     min_seconds = min(rollout.steps[rollout.step].seconds / 2, MIN_RATE_SECONDS)
     if not points or points[-1].at - points[0].at < min_seconds:
         return Estimate()
-    last, middle = points[-1], (points[0].at + points[-1].at) / 2
-    first = [point for point in points if point.at <= middle][-1]
-    seconds, clients = last.at - first.at, tally.by_client
-    requests, newcomers = last.requests - first.requests, last.visitors - first.visitors
+    last = points[-1]
+    middle = (points[0].at + last.at) / 2
+    earlier_half = [point for point in points if point.at <= middle]
+    first = earlier_half[-1]
+    seconds = last.at - first.at
+    clients = tally.by_client
+    requests = last.requests - first.requests
+    newcomers = last.visitors - first.visitors
     if requests <= 0:
         return _after_quiet(_("No request has come in the last %s."), seconds)
     missing_visitors = max(
@@ -125,9 +132,11 @@ def _needed_growth(tally: Tally, min_requests: int) -> tuple[float, bool]:
 def _growth_for(measure: Measure, rates: Comparison, min_requests: int) -> float:
     """The factor by which the sizes must grow at these rates; above MAX_GROWTH if none suffices."""
     growth = 1.0
-    while growth <= MAX_GROWTH and not measure.is_shown_harmless(
-        Comparison(*(Rate(value, size * growth) for value, size in rates)), min_requests
-    ):
+    while growth <= MAX_GROWTH:
+        new = Rate(rates.new.value, rates.new.size * growth)
+        old = Rate(rates.old.value, rates.old.size * growth)
+        if measure.is_shown_harmless(Comparison(new, old), min_requests):
+            break
         growth *= 1.05
     return growth
 
@@ -141,10 +150,13 @@ def _rounded_up(number: float) -> str:
 
 def _duration(seconds: float) -> str:
     """The duration in words, in the largest unit that fits into it at least twice."""
-    if (days := seconds / 86400) >= 2:  # noqa: PLR2004
+    days = seconds / 86400
+    if days >= 2:  # noqa: PLR2004
         return ngettext("%d day", "%d days", round(days)) % round(days)
-    if (hours := seconds / 3600) >= 2:  # noqa: PLR2004
+    hours = seconds / 3600
+    if hours >= 2:  # noqa: PLR2004
         return ngettext("%d hour", "%d hours", round(hours)) % round(hours)
-    if (minutes := seconds / 60) >= 2:  # noqa: PLR2004
+    minutes = seconds / 60
+    if minutes >= 2:  # noqa: PLR2004
         return ngettext("%d minute", "%d minutes", round(minutes)) % round(minutes)
     return ngettext("%d second", "%d seconds", math.ceil(seconds)) % math.ceil(seconds)

@@ -78,8 +78,8 @@ ADVICE: Final = {
     ),
 }
 
-_OF_HARM: Final = (GuardOutcome.HELD, GuardOutcome.FAILS)
-_GOING_ON: Final = (GuardOutcome.PASSES, GuardOutcome.DEFERS, GuardOutcome.UNWATCHED)
+_HARMFUL_OUTCOMES: Final = (GuardOutcome.HELD, GuardOutcome.FAILS)
+_PASSING_OUTCOMES: Final = (GuardOutcome.PASSES, GuardOutcome.DEFERS, GuardOutcome.UNWATCHED)
 
 SEARCHED_CHANGES: Final = 100
 """How many changes of a setting are searched for its last roll-out."""
@@ -108,41 +108,49 @@ class RolloutStatus:
     _estimate: Estimate = field(init=False, repr=False)
 
     def __post_init__(self) -> None:
-        verdict, found = self._judged(), Estimate()
+        verdict = self._judge()
+        forecast = Estimate()
         is_live = self.state in (RUNNING, PAUSED)
         if is_live and verdict.outcome is GuardOutcome.DEFERS:
             note = _("The guard watches the next step too, so this one need not wait for more.")
             verdict = verdict._replace(reason=f"{verdict.reason} {note}")
         elif is_live and verdict.outcome is GuardOutcome.WAITS and self.share and not self._gap:
-            found = estimate(self.tally, self.rollout, self.share, self.progress.points)
-            verdict = verdict._replace(reason=f"{verdict.reason} {found.sentence}".strip())
+            forecast = estimate(self.tally, self.rollout, self.share, self.progress.points)
+            verdict = verdict._replace(reason=f"{verdict.reason} {forecast.sentence}".strip())
         object.__setattr__(self, "verdict", verdict)
-        object.__setattr__(self, "_estimate", found)
+        object.__setattr__(self, "_estimate", forecast)
 
-    def _judged(self) -> Verdict:
-        progress, hold = self.progress, self.progress.hold
+    def _judge(self) -> Verdict:
+        progress = self.progress
         if progress.verdict:
             return Verdict(
                 GuardOutcome.FAILS, translate_generated(progress.verdict), guard.FAILED.key
             )
         if self.share is None:
             return Verdict(GuardOutcome.UNWATCHED)
-        defers = can_defer(self.rollout, parse_cases(self.text)[2])
-        found = guard.judge(self.tally, self.rollout, gap=self._gap, can_defer=defers)
-        if hold and hold.step == self.rollout.step and found.outcome not in _OF_HARM:
+        _type, _value, cases = parse_cases(self.text)
+        defers = can_defer(self.rollout, cases)
+        verdict = guard.judge(self.tally, self.rollout, gap=self._gap, can_defer=defers)
+        hold = progress.hold
+        if hold and hold.step == self.rollout.step and verdict.outcome not in _HARMFUL_OUTCOMES:
             return Verdict(GuardOutcome.HELD, translate_generated(hold.reason), hold.key)
-        return found
+        return verdict
 
     @property
     def _gap(self) -> str:
         """Which nodes have not sent their counts of this step, in words."""
-        progress, sentences = self.progress, []
-        if outdated := ", ".join(progress.outdated):
+        if not self.tally.rollout:
+            return ""
+        progress = self.progress
+        outdated = ", ".join(progress.outdated)
+        silent = ", ".join(node for node in progress.missing if node not in progress.outdated)
+        sentences = []
+        if outdated:
             sentence = _("These nodes run an older release, and must be upgraded first: %s.")
             sentences.append(sentence % outdated)
-        if silent := ", ".join(node for node in progress.missing if node not in progress.outdated):
+        if silent:
             sentences.append(_("The counts of these nodes are missing: %s.") % silent)
-        return " ".join(sentences) if self.tally.rollout else ""
+        return " ".join(sentences)
 
     @property
     def is_within_temporary_value(self) -> bool:
@@ -195,8 +203,9 @@ class RolloutStatus:
     @property
     def obstacle(self) -> str:
         """Why the guard would not let the step pass now; "" if it would."""
-        is_moot = self.is_over or self.state == INTERRUPTED
-        return "" if self.verdict.outcome in _GOING_ON or is_moot else self.verdict.reason
+        if self.is_over or self.state == INTERRUPTED or self.verdict.outcome in _PASSING_OUTCOMES:
+            return ""
+        return self.verdict.reason
 
     @property
     def waiting_for(self) -> str:
@@ -205,9 +214,15 @@ class RolloutStatus:
             return self.progress.problem
         if self.is_held:
             return self.obstacle
-        late = -1.0 if self.due_at is None else time.time() - self.due_at
-        idle = _("No web process or driver is running it.") if late > CURRENT_SECONDS else ""
-        return (self.obstacle or self.progress.problem or idle) if late >= 0 else ""
+        if self.due_at is None:
+            return ""
+        late_seconds = time.time() - self.due_at
+        if late_seconds < 0:
+            return ""
+        reason = self.obstacle or self.progress.problem
+        if not reason and late_seconds > CURRENT_SECONDS:
+            return _("No web process or driver is running it.")
+        return reason
 
     @property
     def advice(self) -> str:
@@ -220,7 +235,10 @@ class RolloutStatus:
 
     def as_data(self) -> dict[str, Any]:
         """For the API, and for --json."""
-        rollout, due_at = self.rollout, self.due_at
+        rollout = self.rollout
+        due_at = None
+        if self.due_at is not None:
+            due_at = datetime_at(self.due_at, timezone.utc).isoformat()
         return {
             "name": self.name,
             "value": written_text(self.name, rollout.value, Setting.to_json),
@@ -229,7 +247,7 @@ class RolloutStatus:
             "steps": [{"if": step.condition, "duration": step.duration} for step in rollout.steps],
             "step": rollout.step + 1,
             "deferred_steps": [step + 1 for step in rollout.deferred_steps],
-            "due_at": due_at and datetime_at(due_at, timezone.utc).isoformat(),
+            "due_at": due_at,
             "waiting_for": self.waiting_for,
             "guard": rollout.has_guard,
             "verdict": self.verdict.outcome.value,
@@ -245,34 +263,62 @@ class RolloutStatus:
 
 def status(name: str) -> RolloutStatus | None:
     """The roll-out of a declared setting that is under way, or else its last one, if any."""
-    setting, alias = setting_state_of(name, latest().stored), get_config().database
-    index, rows = setting.index, records.recent(name, SEARCHED_CHANGES)
-    if rollout := setting.rollout:
-        state = OFF if setting.is_off else PAUSED if rollout.is_paused else RUNNING
-    else:
+    setting = setting_state_of(name, latest().stored)
+    alias = get_config().database
+    index = setting.index
+    rows = records.recent(name, SEARCHED_CHANGES)
+    rollout = setting.rollout
+    if rollout is None:
+        # Go back to the change that replaced the last roll-out.
         since_then = list(takewhile(lambda row: not before_and_after(row)[0].rollout, rows))
         rows = rows[len(since_then) :]
-        if not rows or (rollout := (setting := before_and_after(rows[0])[0]).rollout) is None:
+        if not rows:
             return None
-        state = _ending(name, rows[0], rollout, since_then)
-
-    def belongs(change: Record) -> bool:
-        return rollout.id in {
-            state.rollout.id for state in before_and_after(change) if state.rollout
-        }
+        setting, _after = before_and_after(rows[0])
+        rollout = setting.rollout
+        if rollout is None:
+            return None
+        state = _final_state(name, rows[0], rollout, since_then)
+    elif setting.is_off:
+        state = OFF
+    elif rollout.is_paused:
+        state = PAUSED
+    else:
+        state = RUNNING
 
     since = rows[0].note.changed_at if rows else _changed_at(index, alias)
-    changes, text = tuple(takewhile(belongs, rows))[::-1], setting.value_text or ""
-    share, progress = watched_share(rollout, text), Tallies(alias).progress(rollout.id)
-    return RolloutStatus(name, rollout, state, text, index, share, since, changes, progress)
+    changes = []
+    for row in rows:
+        before, after = before_and_after(row)
+        if not (_has_rollout(before, rollout) or _has_rollout(after, rollout)):
+            break
+        changes.append(row)
+    text = setting.value_text or ""
+    return RolloutStatus(
+        name=name,
+        rollout=rollout,
+        state=state,
+        text=text,
+        index=index,
+        share=watched_share(rollout, text),
+        since=since,
+        changes=tuple(reversed(changes)),
+        progress=Tallies(alias).progress(rollout.id),
+    )
 
 
 def under_way() -> list[RolloutStatus]:
     """The roll-outs of declared settings that are not over; no query if there are none."""
     stored = latest().stored
     names = [name for name in resolve(stored) if setting_state_of(name, stored).rollout]
-    found = map(status, (name for name in names if not declared()[name].secret))
-    return [progress for progress in found if progress and not progress.is_over]
+    statuses = []
+    for name in names:
+        if declared()[name].secret:
+            continue
+        current = status(name)
+        if current and not current.is_over:
+            statuses.append(current)
+    return statuses
 
 
 def _changed_at(index: int, alias: str) -> float:
@@ -285,7 +331,7 @@ def _changed_at(index: int, alias: str) -> float:
     return times.filter(index__gte=index).first() or time.time()
 
 
-def _ending(name: str, change: Record, rollout: Rollout, later: list[Record]) -> RolloutState:
+def _final_state(name: str, change: Record, rollout: Rollout, later: list[Record]) -> RolloutState:
     """How the roll-out that `change` replaced has ended. `later` are the changes after it."""
     if is_take_back(change):
         return TAKEN_BACK
@@ -298,8 +344,8 @@ def _ending(name: str, change: Record, rollout: Rollout, later: list[Record]) ->
     for plan in records.plans(names=[name], after_index=change.index):
         if _replaces_returning_rollout(plan, name, rollout):
             return TAKEN_BACK
-    new = before_and_after(change)[1]
-    return FINISHED if rollout.is_finished_by(new.value_text) else ENDED
+    _before, after = before_and_after(change)
+    return FINISHED if rollout.is_finished_by(after.value_text) else ENDED
 
 
 def _replaces_returning_rollout(plan: Plan, name: str, rollout: Rollout) -> bool:

@@ -41,7 +41,8 @@ class Rate(NamedTuple):
 
     def limit(self, sign: int) -> float:
         """The upper (1) or lower (-1) confidence limit: the score interval of a Poisson count."""
-        count, square = self.value * self.size, DEVIATIONS**2
+        count = self.value * self.size
+        square = DEVIATIONS**2
         return (count + square / 2 + sign * DEVIATIONS * math.sqrt(count + square / 4)) / self.size
 
 
@@ -91,35 +92,48 @@ class _Unit(NamedTuple):
 
 def compare(tally: Tally, counter: Counter, *, is_amount: bool = False) -> Comparison:
     """The new and the old rate. An amount, such as time, is assumed to vary by its mean or more."""
-    groups = _units(tally.new, counter), _units(tally.old, counter)
-    both = [*groups[0], *groups[1]]
+    new_units = _units(tally.new, counter)
+    old_units = _units(tally.old, counter)
+    both = new_units + old_units
     if not both:
         return Comparison(Rate(), Rate())
     # Estimate the noise from both groups together: one group may have too few buckets for that.
-    mean = sum(side.weight * side.rate for side in both) / sum(side.weight for side in both)
-    squares = sum((side.weight * (side.rate - mean)) ** 2 for side in both)
-    noise = squares / sum(side.weight**2 for side in both) / mean if mean else 0.0
+    mean = sum(unit.weight * unit.rate for unit in both) / sum(unit.weight for unit in both)
+    squares = sum((unit.weight * (unit.rate - mean)) ** 2 for unit in both)
+    noise = squares / sum(unit.weight**2 for unit in both) / mean if mean else 0.0
     if not (is_amount and mean):
-        return Comparison(*(_rate(units, noise, 1.0) for units in groups))
+        return Comparison(_rate(new_units, noise, 1.0), _rate(old_units, noise, 1.0))
     # The variance of an amount grows with the square of its mean, not with the mean.
-    rates = (_rate(units, noise, mean) for units in groups)
-    return Comparison(*(Rate(value, size / max(value / mean, 1)) for value, size in rates))
+    new = _rate(new_units, noise, mean)
+    old = _rate(old_units, noise, mean)
+    return Comparison(
+        new=Rate(new.value, new.size / max(new.value / mean, 1)),
+        old=Rate(old.value, old.size / max(old.value / mean, 1)),
+    )
 
 
 def _units(group: Group, counter: Counter) -> list[_Unit]:
-    counted = [(bucket.chance, *counter(bucket)) for bucket in group.buckets]
-    found = [(chance, total, n, min(n, FULL_WEIGHT)) for chance, total, n in counted if n > 0]
-    if not found:
+    rows = []
+    for bucket in group.buckets:
+        total, requests = counter(bucket)
+        if requests > 0:
+            rows.append((bucket.chance, total, requests, min(requests, FULL_WEIGHT)))
+    if not rows:
         return []
-    parts = sorted((weight * total / n for _chance, total, n, weight in found), reverse=True)
+    parts = [weight * total / requests for _chance, total, requests, weight in rows]
+    parts.sort(reverse=True)
     largest = parts[len(parts) // OUTLIERS]
-    balances = {chance: 1 / _kept(chance) for chance in {row[0] for row in found}}
-    # A capped outlier keeps the median rate, and a few events so that rare failures do not vanish.
-    usual = median(total / n for _chance, total, n, _weight in found)
-    return [
-        _Unit(weight, min(total / n, max(largest / weight, 3 / n, usual)), n, balances[chance])
-        for chance, total, n, weight in found
-    ]
+    chances = {chance for chance, _total, _requests, _weight in rows}
+    balances = {chance: 1 / _kept_buckets(chance) for chance in chances}
+    usual = median(total / requests for _chance, total, requests, _weight in rows)
+    units = []
+    for chance, total, requests, weight in rows:
+        # A capped outlier keeps the median rate, and a few events so that rare failures do not
+        # vanish.
+        cap = max(largest / weight, 3 / requests, usual)
+        rate = min(total / requests, cap)
+        units.append(_Unit(weight, rate, requests, balances[chance]))
+    return units
 
 
 def _rate(units: list[_Unit], noise: float, least_noise: float) -> Rate:
@@ -151,17 +165,21 @@ def sizes(tally: Tally) -> Sizes:
     """Estimate the visitors of each value from the lowest marks: more visitors, lower marks."""
     chances = {bucket.chance for bucket in tally.new.buckets}
     chances |= {CERTAIN - bucket.chance for bucket in tally.old.buckets}
-    new = old = expected = found_new = found_old = due_new = 0.0
+    new = old = expected = all_new_marks = all_old_marks = expected_new_marks = 0.0
     for chance in chances:
         new_marks, new_search, new_visitors = _search(_marks(tally.new, chance), chance)
         rest = CERTAIN - chance
         old_marks, old_search, old_visitors = _search(_marks(tally.old, rest), rest)
-        new, old = new + new_visitors, old + old_visitors
+        new += new_visitors
+        old += old_visitors
         expected += (new_visitors + old_visitors) * chance / CERTAIN
-        found_new, found_old = found_new + new_marks, found_old + old_marks
-        due_new += (new_marks + old_marks) * new_search / (new_search + old_search)
-    share = due_new / (found_new + found_old or 1)
-    either = evidence(found_new, found_old, share) + evidence(found_old, found_new, 1 - share)
+        all_new_marks += new_marks
+        all_old_marks += old_marks
+        expected_new_marks += (new_marks + old_marks) * new_search / (new_search + old_search)
+    share = expected_new_marks / (all_new_marks + all_old_marks or 1)
+    either = evidence(all_new_marks, all_old_marks, share) + evidence(
+        all_old_marks, all_new_marks, 1 - share
+    )
     return Sizes(new, old, expected, either / 2)
 
 
@@ -175,9 +193,12 @@ def visitors(group: Group) -> int:
     for chance in {bucket.chance for bucket in group.buckets}:
         marks = _marks(group, chance)
         known = [mark for mark in marks if mark < MARKS]
-        with_id += _search(known, chance)[2]
-        if unknown := [mark - MARKS for mark in marks if mark >= MARKS]:
-            without_id += _search(unknown, chance, hidden=len(known))[2]
+        unknown = [mark - MARKS for mark in marks if mark >= MARKS]
+        _occupied, _searched, estimate = _search(known, chance)
+        with_id += estimate
+        if unknown:
+            _occupied, _searched, estimate = _search(unknown, chance, hidden=len(known))
+            without_id += estimate
     return int(max(with_id, without_id))
 
 
@@ -191,9 +212,9 @@ def _search(marks: list[int], chance: int, hidden: int = 0) -> tuple[int, float,
     Each bucket is searched up to its lowest mark, and an empty one in full, which counts as 1.
     `hidden` buckets cannot be searched.
     """
-    searched = _kept(chance) - hidden - len(marks) + (sum(marks) + len(marks)) / MARKS
+    searched = _kept_buckets(chance) - hidden - len(marks) + (sum(marks) + len(marks)) / MARKS
     return len(marks), searched, bucket_count(chance) * len(marks) / searched
 
 
-def _kept(chance: int) -> int:
+def _kept_buckets(chance: int) -> int:
     return min(bucket_count(chance), BUCKETS)

@@ -36,9 +36,13 @@ def watched_case(cases: Cases) -> int | None:
 
 def watched_share(rollout: Rollout, text: str) -> float | None:
     """The chance of the new value for most counted visitors; None if nothing is counted."""
-    cases = parse_cases(text)[2]
-    position = watched_case(cases) if rollout.has_guard else None
-    return None if position is None else _plain_chance(cases[: position + 1])
+    _type, _value, cases = parse_cases(text)
+    if not rollout.has_guard:
+        return None
+    position = watched_case(cases)
+    if position is None:
+        return None
+    return _plain_chance(cases[: position + 1])
 
 
 def has_later_share(rollout: Rollout) -> bool:
@@ -52,22 +56,31 @@ def can_defer(rollout: Rollout, cases: Cases) -> bool:
     A larger share finds harm sooner, and leaves less of it unnoticed. But each failure proves less
     there, so more requests fail before a take-back: see the figures in docs/rollouts.md.
     """
+    if not rollout.defers_evidence:
+        return False
     steps = _remaining_steps(rollout, cases)
-    return rollout.defers_evidence and _hands_over(next(steps), next(steps, None))
+    present = next(steps)
+    following = next(steps, None)
+    return _is_covered_by_next_step(present, following)
 
 
 def steps_that_need_evidence(rollout: Rollout, text: str) -> list[int]:
     """The numbers, from 1, of the remaining steps that pass only on evidence."""
-    steps = pairwise([*_remaining_steps(rollout, parse_cases(text)[2]), None])
-    return [
-        number
-        for number, (cases, following) in enumerate(steps, rollout.step + 1)
-        if rollout.has_guard and cases and watched_case(cases) is not None
-        if not (rollout.defers_evidence and _hands_over(cases, following))
-    ]
+    _type, _value, present_cases = parse_cases(text)
+    steps = pairwise([*_remaining_steps(rollout, present_cases), None])
+    if not rollout.has_guard:
+        return []
+    numbers = []
+    for number, (cases, following) in enumerate(steps, start=rollout.step + 1):
+        if not cases or watched_case(cases) is None:
+            continue
+        defers = rollout.defers_evidence and _is_covered_by_next_step(cases, following)
+        if not defers:
+            numbers.append(number)
+    return numbers
 
 
-def _hands_over(cases: Cases, following: Cases | None) -> bool:
+def _is_covered_by_next_step(cases: Cases, following: Cases | None) -> bool:
     """Whether the `following` step watches a new share that includes the one watched now."""
     if following is None:
         return False
@@ -95,19 +108,32 @@ def suggested_conditions(present: Conditional, value: Any) -> list[str]:
     A share that has the value already is not made smaller.
     """
     conditions = [condition for _text, condition, _value in present.rules]
-    shares = [0.0 if rule.comparisons or rule.share_of else rule.share or 0 for rule in conditions]
+    shares = []
+    for condition in conditions:
+        if condition.comparisons or condition.share_of:
+            shares.append(0.0)  # not a plain share of all visitors
+        else:
+            shares.append(condition.share or 0)
     kept = len(finished(present, value).cases)
-    left, reached = ALL - sum(shares[:kept]), sum(shares[kept:])
-    sizes = [size for size in (left / 10, left / 2) if size > reached] or [reached]
+    available = ALL - sum(shares[:kept])
+    reached = sum(shares[kept:])
+    sizes = [size for size in (available / 10, available / 2) if size > reached]
+    if not sizes:
+        sizes = [reached]
+
+    suggestions = []
     staff = parse_condition("staff")
-    has_staff = any(covers(condition, staff) for condition in conditions)
-    return [*([] if has_staff else ["staff"]), *(f"{size:g} %" for size in sizes if size)]
+    if not any(covers(condition, staff) for condition in conditions):
+        suggestions.append("staff")
+    suggestions.extend(f"{size:g} %" for size in sizes if size)
+    return suggestions
 
 
 def chance_of(visitor: VisitorFacts, share: Condition, earlier: Sequence[Condition]) -> float:
     """The chance that `share` holds for this visitor, given that no `earlier` condition does."""
-    met = [condition for condition in earlier if condition.share_of == share.share_of]
-    return _chance(share, [condition for condition in met if condition.is_meant_for(visitor)])
+    alike = [condition for condition in earlier if condition.share_of == share.share_of]
+    applicable = [condition for condition in alike if condition.is_meant_for(visitor)]
+    return _chance(share, applicable)
 
 
 def unwatched_steps(rollout: Rollout, text: str) -> list[str]:
@@ -115,8 +141,10 @@ def unwatched_steps(rollout: Rollout, text: str) -> list[str]:
     if not rollout.has_guard:
         return [_("The roll-out has no guard: each step passes when its time is over.")]
     sentences = []
-    for number, cases in enumerate(_remaining_steps(rollout, parse_cases(text)[2]), rollout.step):
-        step, position = rollout.steps[number], watched_case(cases)
+    _type, _value, present_cases = parse_cases(text)
+    for number, cases in enumerate(_remaining_steps(rollout, present_cases), start=rollout.step):
+        step = rollout.steps[number]
+        position = watched_case(cases)
         if position is None or cases[position][0] != step.condition:
             sentence = _(
                 "Nothing watches the visitors of step %(number)d (%(condition)s). The guard can "
@@ -134,13 +162,13 @@ def _plain_chance(cases: Cases) -> float:
     """The chance of the last share, for a visitor who matches only that condition's comparisons."""
     *earlier, share = (parse_condition(text) for text, _value in cases)
     alike = [condition for condition in earlier if condition.share_of == share.share_of]
-    return _chance(
-        share,
-        [condition for condition in alike if {*condition.comparisons} <= {*share.comparisons}],
-    )
+    comparisons = set(share.comparisons)
+    applicable = [condition for condition in alike if comparisons.issuperset(condition.comparisons)]
+    return _chance(share, applicable)
 
 
 def _chance(share: Condition, earlier: Sequence[Condition]) -> float:
     """The size of `share`, relative to the visitors that the `earlier` shares leave over."""
-    size, places = share.share or 0.0, ALL - sum(condition.share or 0.0 for condition in earlier)
-    return size / places if size < places else 1.0
+    size = share.share or 0.0
+    left_over = ALL - sum(condition.share or 0.0 for condition in earlier)
+    return size / left_over if size < left_over else 1.0
