@@ -53,7 +53,7 @@ LEADERLESS_SECONDS = 5.0
 
 def drive(node: Node, seconds: float, *, as_standby: bool = False) -> None:
     """Drive the node for `seconds`, or wait if its database fails. Drivers call this in a loop."""
-    problems = _problems_of(node)
+    problems = _ongoing_problems(node)
     try:
         drive_or_raise(node, seconds, as_standby=as_standby)
     except CopiedDatabaseError as error:
@@ -77,7 +77,7 @@ def drive_briefly() -> None:
 
 
 @lru_cache(maxsize=1)
-def _problems_of(node: Node) -> OngoingProblems:
+def _ongoing_problems(node: Node) -> OngoingProblems:
     return OngoingProblems(node.monotonic)
 
 
@@ -89,7 +89,8 @@ def drive_or_raise(node: Node, seconds: float, *, as_standby: bool = False) -> N
         resume_after_other_driver(node)
     # Only the driver asks JOIN to add a new node. Until it runs, an operator can add the node by
     # hand, and decide whether it gets a vote.
-    if not (as_standby and node.config.join and not node.state.configuration.members):
+    waits_for_driver = as_standby and node.config.join and not node.state.configuration.members
+    if not waits_for_driver:
         join_cluster()
     comparison.run_if_due()
     if node.config.notify and node.does_work_of_leader():
@@ -140,7 +141,10 @@ class StandbyDriver:
             return seconds
         renew_at = time.monotonic() + RENEW_SECONDS
         with own_connections(node.config.database):
-            while not (seconds := self.drive_if_overdue(node)):
+            while True:
+                seconds = self.drive_if_overdue(node)
+                if seconds:
+                    break
                 if time.monotonic() > renew_at or has_failed(connections[node.config.database]):
                     break
         return seconds
@@ -152,7 +156,8 @@ class StandbyDriver:
         next_tick_in = version_file_of(node.config).planned() - node.monotonic()
         # If this process drove last, its own planned tick is due by now. So a tick that is planned
         # for the future means that another process has taken over.
-        if (0.0 if self._is_driver else -grace) < next_tick_in <= node.longest_sleep_seconds:
+        earliest = 0.0 if self._is_driver else -grace
+        if earliest < next_tick_in <= node.longest_sleep_seconds:
             self._is_driver = False
             return next_tick_in + grace
         return 0.0
@@ -161,14 +166,16 @@ class StandbyDriver:
         """Drive the node if its driver does not; return the seconds until the next check."""
         if seconds := self._time_left_to_driver(node):
             return seconds
-        grace, self._is_driver = _grace_seconds(node), False
+        grace = _grace_seconds(node)
+        self._is_driver = False
         if node.config.driver == "web":
             drive(node, TAKEOVER_SECONDS)
             self._end_drain_if_leaderless(node)
             self._is_driver = True
             return 0.0
         # The driver may run on another machine: then only the node's row shows that it works.
-        due_in = node.due_in(query_committed(node.config, node.storage.load) or node.state)
+        state = query_committed(node.config, node.storage.load) or node.state
+        due_in = node.due_in(state)
         if due_in > -grace:
             return min(due_in, node.longest_sleep_seconds) + grace
         drive_or_raise(node, TAKEOVER_SECONDS, as_standby=True)

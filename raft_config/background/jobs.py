@@ -34,7 +34,7 @@ _supervising: Final[dict[int, object]] = {}
 
 def supervise_rollouts() -> None:
     """Start a thread that supervises the roll-outs until none is left. Does nothing in tests."""
-    pid, mine = os.getpid(), object()
+    pid = os.getpid()
 
     def run() -> None:
         try:
@@ -44,11 +44,12 @@ def supervise_rollouts() -> None:
         finally:
             del _supervising[pid]
 
-    if (
-        pid not in _supervising
-        and not is_under_test()
-        and _supervising.setdefault(pid, mine) is mine
-    ):
+    if pid in _supervising or is_under_test():
+        return
+    # `setdefault` is atomic, so only one of several threads stores its marker.
+    marker = object()
+    stored_marker = _supervising.setdefault(pid, marker)
+    if stored_marker is marker:
         start_thread("raft-rollouts", run)
 
 

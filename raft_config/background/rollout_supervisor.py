@@ -80,17 +80,17 @@ def supervise_once(node: Node, now: float, known: dict[str, Rollout]) -> bool:
     since is checked once more, so that this node's chart shows the failures that made another node
     take it back.
     """
-    tallies, found = Tallies(node.config.database), stored_rollouts()
-    supervised = known | found
+    tallies = Tallies(node.config.database)
+    stored = stored_rollouts()
+    supervised = known | stored
     known.clear()
-    known.update(found)
-    ids = [rollout.id for rollout in supervised.values()]
-    due = [
-        rollout_id
-        for rollout_id in ids
-        if tallies.claim(rollout_id + COUNTS, now, SUPERVISE_SECONDS)
-    ]
-    batch.store(supervised.values(), now, due)
+    known.update(stored)
+    due_ids = []
+    for rollout in supervised.values():
+        is_claimed = tallies.claim(rollout.id + COUNTS, now, SUPERVISE_SECONDS)
+        if is_claimed:
+            due_ids.append(rollout.id)
+    batch.store(supervised.values(), now, due_ids)
     for name, rollout in supervised.items():
         # This process may not be using the stored value, for example if it runs another release of
         # the site. Then it only reports that it has no counts, and other processes judge the step.
@@ -99,71 +99,79 @@ def supervise_once(node: Node, now: float, known: dict[str, Rollout]) -> bool:
             continue
         if tallies.claim(rollout.id + GUARD, now, SUPERVISE_SECONDS):
             node.copies.require_original()
-            seen = status(present_names().get(name, name))
-            if seen and seen.rollout == rollout:
-                _judge(node, seen, now)
-    return bool(found) or not _clear_marker(node, now)
+            current = status(present_names().get(name, name))
+            if current and current.rollout == rollout:
+                _judge(node, current, now)
+    if stored:
+        return True
+    is_cleared = _clear_marker(node, now)
+    return not is_cleared
 
 
-def _judge(node: Node, seen: RolloutStatus, now: float) -> None:
-    tallies, rollout = Tallies(node.config.database), seen.rollout
-    if seen.share is not None:
+def _judge(node: Node, current: RolloutStatus, now: float) -> None:
+    tallies = Tallies(node.config.database)
+    rollout = current.rollout
+    if current.share is not None:
         tallies.restrain_earlier_release(rollout.id, rollout.step)
-        seen = replace(seen, progress=_gathered(node, seen, now))
-        if seen.verdict.outcome is GuardOutcome.FAILS and not seen.progress.verdict:
-            verdict = _("Taken back: %s") % seen.verdict.reason
-            seen = replace(seen, progress=replace(seen.progress, verdict=verdict))
-        elif seen.is_held:
-            hold = Hold(rollout.step, seen.verdict.reason, seen.verdict.key)
-            seen = replace(seen, progress=replace(seen.progress, hold=hold))
-        tallies.note(rollout.id, seen.progress)
-    if seen.is_over:
+        current = replace(current, progress=_gather_counts(node, current, now))
+        if current.verdict.outcome is GuardOutcome.FAILS and not current.progress.verdict:
+            verdict = _("Taken back: %s") % current.verdict.reason
+            current = replace(current, progress=replace(current.progress, verdict=verdict))
+        elif current.is_held:
+            hold = Hold(rollout.step, current.verdict.reason, current.verdict.key)
+            current = replace(current, progress=replace(current.progress, hold=hold))
+        tallies.note(rollout.id, current.progress)
+    if current.is_over:
         return
     problem = ""
-    if seen.progress.verdict:
-        problem = _propose(seen, TAKE_BACK, Origin.GUARD)
-    elif seen.due_at is not None and seen.due_at <= now and not seen.obstacle:
-        problem = _propose(seen, NEXT, Origin.ROLLOUT)
-    if problem and problem != seen.progress.problem:
-        logger.error("The roll-out of %s cannot be changed: %s", seen.name, problem)
-    progress = replace(seen.progress, problem=problem)
-    if notice := _give_notice(seen, problem, now):
+    if current.progress.verdict:
+        problem = _propose(current, TAKE_BACK, Origin.GUARD)
+    elif current.due_at is not None and current.due_at <= now and not current.obstacle:
+        problem = _propose(current, NEXT, Origin.ROLLOUT)
+    if problem and problem != current.progress.problem:
+        logger.error("The roll-out of %s cannot be changed: %s", current.name, problem)
+    progress = replace(current.progress, problem=problem)
+    notice = _give_notice(current, problem, now)
+    if notice:
         progress = replace(progress, notices=(*progress.notices, notice))
-    if progress != seen.progress:
+    if progress != current.progress:
         tallies.note(rollout.id, progress)
 
 
-def _give_notice(seen: RolloutStatus, problem: str, now: float) -> str:
+def _give_notice(current: RolloutStatus, problem: str, now: float) -> str:
     """Record in the history, once, that a step is held or overdue; return a new notice's id.
 
     Notifications are sent from the history. The notice changes the internal record ROLLOUTS, not
     the setting. All nodes use the same request id, so it is recorded only once.
     """
-    rollout, reason = seen.rollout, seen.obstacle or problem
+    rollout = current.rollout
+    reason = current.obstacle or problem
     patience = min(rollout.steps[rollout.step].seconds, PATIENCE_SECONDS)
-    is_overdue = seen.due_at is not None and seen.due_at + patience <= now
-    notice = f"{'held' if seen.is_held else 'waits'}-{rollout.id}-{rollout.step}"
-    is_new_notice = reason and not seen.progress.verdict and notice not in seen.progress.notices
-    if not (is_new_notice and (seen.is_held or is_overdue)):
+    is_overdue = current.due_at is not None and current.due_at + patience <= now
+    kind = "held" if current.is_held else "waits"
+    notice = f"{kind}-{rollout.id}-{rollout.step}"
+    progress = current.progress
+    is_new_notice = reason and not progress.verdict and notice not in progress.notices
+    if not (is_new_notice and (current.is_held or is_overdue)):
         return ""
-    comment = f"{rollout.step_in_words}. {reason} {seen.advice}".strip()
+    comment = f"{rollout.step_in_words}. {reason} {current.advice}".strip()
     command = Command(
         notice,
-        values={ROLLOUTS: dump_json({"waits": seen.name})},
+        values={ROLLOUTS: dump_json({"waits": current.name})},
         note=note_of("", comment[:MAX_COMMENT_CHARACTERS], Origin.GUARD),
     )
     try:
         delivery.send(command)
     except RaftConfigError:  # the next round tries again, and raft_doctor reports it too
         return ""
-    logger.warning("The roll-out of %s waits. %s", seen.name, comment)
+    logger.warning("The roll-out of %s waits. %s", current.name, comment)
     return notice
 
 
-def _propose(seen: RolloutStatus, action: str, origin: str) -> str:
+def _propose(current: RolloutStatus, action: str, origin: str) -> str:
     """Propose the action; return why it failed, or "" if it succeeded or was overtaken."""
     try:
-        command = command_for(seen, action, Author(origin=origin))
+        command = command_for(current, action, Author(origin=origin))
         delivery.send(command)
     except ConflictError:
         return ""  # another node, or a person, was faster
@@ -172,20 +180,31 @@ def _propose(seen: RolloutStatus, action: str, origin: str) -> str:
     except RaftConfigError as error:
         return str(error)
     level = logging.WARNING if action == TAKE_BACK else logging.INFO
-    logger.log(level, "%s: %s", seen.name, command.note.comment)
+    logger.log(level, "%s: %s", current.name, command.note.comment)
     return ""
 
 
-def _gathered(node: Node, seen: RolloutStatus, now: float) -> Progress:
+def _gather_counts(node: Node, current: RolloutStatus, now: float) -> Progress:
     """The progress with the counts of all nodes. A silent node keeps its previous counts."""
-    before, step = seen.progress, (seen.rollout.id, seen.rollout.step)
-    own = Tallies(node.config.database).own(seen.rollout.id)
-    own = own if own.is_for(*step) else Tally(node.node_id, *step)
+    before = current.progress
+    step = (current.rollout.id, current.rollout.step)
+    own = Tallies(node.config.database).own(current.rollout.id)
+    if not own.is_for(*step):
+        own = Tally(node.node_id, *step)
+
     answers = collect(begin_survey(node, node.config.rpc_timeout_seconds))
-    described = [answer.facts for answer in answers.values() if answer.facts]
-    sent = [tally for facts in described for tally in facts.tallies or ()]
-    outdated = {facts.node_id for facts in described if facts.tallies is None}
-    outdated.update(*(facts.without_tallies for facts in described))
+    sent: list[Tally] = []
+    outdated: set[str] = set()
+    for answer in answers.values():
+        facts = answer.facts
+        if facts is None:
+            continue
+        if facts.tallies is None:
+            outdated.add(facts.node_id)
+        else:
+            sent.extend(facts.tallies)
+        outdated.update(facts.without_tallies)
+
     known = {tally.node_id: tally for tally in before.others if tally.is_for(*step)}
     fresh = {tally.node_id: tally for tally in sent if tally.is_for(*step)}
     # A step waits for the voters and for each node that answers: not for a learner that is down,
@@ -193,7 +212,8 @@ def _gathered(node: Node, seen: RolloutStatus, now: float) -> Progress:
     voters = node.state.configuration.voters
     awaited = {name for name, answer in answers.items() if answer.facts or name in voters}
     if ETCD in answers and answers[ETCD].facts:
-        awaited = awaited - {ETCD} | {tally.node_id for tally in sent}
+        awaited.remove(ETCD)
+        awaited.update(tally.node_id for tally in sent)
     missing = awaited - {*fresh, own.node_id}
     others = tuple(tally for name, tally in (known | fresh).items() if name != own.node_id)
     total = sum(others, own)
@@ -203,16 +223,18 @@ def _gathered(node: Node, seen: RolloutStatus, now: float) -> Progress:
         others=others,
         missing=tuple(sorted(missing)),
         outdated=tuple(sorted(missing & outdated)),
-        points=_thinned((*before.points, point_of(total, now))),
+        points=_thin_out((*before.points, point_of(total, now))),
     )
 
 
-def _thinned(points: tuple[Point, ...]) -> tuple[Point, ...]:
+def _thin_out(points: tuple[Point, ...]) -> tuple[Point, ...]:
     """If there are too many, keep the last point of each time slice."""
     if len(points) <= MAX_POINTS:
         return points
-    part = abs(points[-1].at - points[0].at) / (MAX_POINTS / 2) or 1.0
-    return tuple({(point.step, point.at // part): point for point in points}.values())
+    total_seconds = abs(points[-1].at - points[0].at)
+    slice_seconds = total_seconds / (MAX_POINTS / 2) or 1.0
+    last_by_slice = {(point.step, point.at // slice_seconds): point for point in points}
+    return tuple(last_by_slice.values())
 
 
 def _clear_marker(node: Node, now: float) -> bool:
@@ -220,13 +242,17 @@ def _clear_marker(node: Node, now: float) -> bool:
     machine = DatabaseMachine(node.config.database)
     if not machine.values([ROLLOUTS]):
         return True
-    state, tallies = machine.settings(), Tallies(node.config.database)
-    is_needed = any(state_in(name, text).rollout for name, text in state.texts())
-    if is_needed or not tallies.claim(ROLLOUTS, now, SUPERVISE_SECONDS):
+    state = machine.settings()
+    if any(state_in(name, text).rollout for name, text in state.texts()):
+        return False
+    tallies = Tallies(node.config.database)
+    is_claimed = tallies.claim(ROLLOUTS, now, SUPERVISE_SECONDS)
+    if not is_claimed:
         return False
     tallies.forget(now - KEPT_SECONDS)
     # A roll-out that starts meanwhile sets the record again, so this command is refused.
-    expected, note = {ROLLOUTS: state.index_of(ROLLOUTS)}, note_of("", "", Origin.MAINTENANCE)
+    expected = {ROLLOUTS: state.index_of(ROLLOUTS)}
+    note = note_of("", "", Origin.MAINTENANCE)
     try:
         delivery.send(Command(uuid.uuid4().hex, reset=(ROLLOUTS,), expected=expected, note=note))
     except RaftConfigError:  # the record does no harm until the next attempt

@@ -67,14 +67,15 @@ class TimedWork:
     def stop(self) -> None:
         if self._worker is not None:
             self._worker.remove(self.do_what_is_due)
-        self._worker, self._has_served = None, False
+        self._worker = None
+        self._has_served = False
 
     def leave_to_child(self) -> None:
         """After a fork, in the parent: stop, unless it has served a request. It never will."""
         if self._worker is not None and not self._has_served:
             self._worker.remove(self.do_what_is_due)
 
-    def go_on_in_child(self) -> None:
+    def continue_in_child(self) -> None:
         """After a fork, in the child: a server's worker does the work, but not a worker's child."""
         if self._has_served:
             self.stop()
@@ -112,7 +113,8 @@ class TimedWork:
         from .driver import drive_briefly  # noqa: PLC0415 - see above
 
         file = refresher_of(config).file
-        self._retry_at, version = time.monotonic() + POLL_SECONDS, file.version()
+        self._retry_at = time.monotonic() + POLL_SECONDS
+        version = file.version()
         with own_connections(config.database):
             drive_briefly()
         self._has_driven = True
@@ -126,4 +128,4 @@ def _has_upkeep(config: RaftConfig) -> bool:
 
 
 timed_work: Final = TimedWork()
-on_fork(in_parent=timed_work.leave_to_child, in_child=timed_work.go_on_in_child)
+on_fork(in_parent=timed_work.leave_to_child, in_child=timed_work.continue_in_child)

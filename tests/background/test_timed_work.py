@@ -89,5 +89,5 @@ def test_work_moves_to_a_servers_workers_but_not_to_their_children(web_processes
     work.leave_to_child()
     assert bool(refresher.worker.jobs) is has_request
     refresher.start_again()
-    work.go_on_in_child()
+    work.continue_in_child()
     assert bool(refresher.worker.jobs) is not has_request
