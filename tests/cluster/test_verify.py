@@ -8,7 +8,7 @@ from django.core.management import call_command
 from django.utils import translation
 
 from raft_config.cluster.report.finding_types import Level
-from raft_config.cluster.report.verify import MAX_SHOWN, _first_of, verify
+from raft_config.cluster.report.verify import MAX_SHOWN, _shortened_list, verify
 from raft_config.models import Change, LogEntry, Member, Node, Snapshot, SnapshotChunk, StoredValue
 
 from ..cli.conftest import Screen, run
@@ -194,8 +194,8 @@ def test_peer_is_compared_with_the_history_that_the_snapshot_leaves_out(leader, 
 
 
 def test_long_list_of_names_is_cut_with_an_ellipsis():
-    assert _first_of(["A"] * MAX_SHOWN).endswith("A")
-    assert _first_of(["A"] * (MAX_SHOWN + 1)).endswith("A, …")
+    assert _shortened_list(["A"] * MAX_SHOWN).endswith("A")
+    assert _shortened_list(["A"] * (MAX_SHOWN + 1)).endswith("A, …")
 
 
 def test_damaged_entry_is_found_before_it_is_applied(written):

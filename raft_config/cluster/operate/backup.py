@@ -88,18 +88,18 @@ def _are_left_behind(node: Node) -> bool:
 def take_backup(node: Node, folder: Path | None = None) -> Backup:
     """Back up this node's applied state to a temporary file in `folder`. Raises OSError."""
     state, head, data = node.storage.spooled_snapshot(folder)
-    return _backup(node, state, state.last_applied, head, data)
+    return _make_backup(node, state, state.last_applied, head, data)
 
 
 def take_last_backup(node: Node, folder: Path | None = None) -> Backup:
     """Back up a node before it is wiped, including entries not known to be committed."""
     with suppress(RaftConfigError):  # an entry is damaged or from a newer release
         state, head, data = snapshot_through_end(node.config.database, folder)
-        return _backup(node, state, state.last_log_index, head, data)
+        return _make_backup(node, state, state.last_log_index, head, data)
     return take_backup(node, folder)
 
 
-def _backup(node: Node, state: NodeState, index: int, head: State, data: Spool) -> Backup:
+def _make_backup(node: Node, state: NodeState, index: int, head: State, data: Spool) -> Backup:
     return Backup(
         cluster_id=node.config.cluster_id,
         node_id=node.node_id,
@@ -121,28 +121,28 @@ def encode_backup(backup: Backup) -> Iterator[bytes]:
     for piece in chain([header + b"\n"], backup.data, [b"\n"]):
         checksum.update(piece)
         yield piece
-    yield _last_line(checksum.hexdigest())
+    yield _checksum_line(checksum.hexdigest())
 
 
 def decode_backup(file: BinaryIO) -> Backup:
     """Check a backup, and copy it to a temporary file. Raises InvalidBackupError, OSError."""
     first_line = file.readline(PIECE_BYTES)
     is_backup = first_line.startswith(b'{"' + _KEY.encode())
-    data = Spool(_line_of(file) if is_backup else ())
+    data = Spool(_read_line(file) if is_backup else ())
     last_line = file.read(PIECE_BYTES)
     if not (is_backup and last_line.endswith(b"\n") and last_line.count(b"\n") == 1):
         raise InvalidBackupError(
             noop("This is not a backup of raft_config, or its end is missing. Nothing was changed.")
         )
-    if last_line != _last_line(digest_of_pieces(chain([first_line], data, [b"\n"]))):
+    if last_line != _checksum_line(digest_of_pieces(chain([first_line], data, [b"\n"]))):
         raise InvalidBackupError(
             noop("The backup was modified or damaged: its checksum is wrong. Nothing was changed.")
         )
     header = json.loads(first_line)
-    found = header.pop(_KEY)
-    if found != FORMAT:
+    file_format = header.pop(_KEY)
+    if file_format != FORMAT:
         raise InvalidBackupError(
-            noop("The backup has format %(format)s. Upgrade this node first."), format=found
+            noop("The backup has format %(format)s. Upgrade this node first."), format=file_format
         )
     try:
         head = read_snapshot(data, ArchiveSink())
@@ -153,12 +153,14 @@ def decode_backup(file: BinaryIO) -> Backup:
     return Backup(**header, head=head, data=data)
 
 
-def _line_of(file: BinaryIO) -> Iterator[bytes]:
+def _read_line(file: BinaryIO) -> Iterator[bytes]:
     """Yield the next line in chunks, without its newline."""
-    while (piece := file.readline(PIECE_BYTES)) and not piece.endswith(b"\n"):
+    piece = file.readline(PIECE_BYTES)
+    while piece and not piece.endswith(b"\n"):
         yield piece
+        piece = file.readline(PIECE_BYTES)
     yield piece[:-1]
 
 
-def _last_line(checksum: str) -> bytes:
+def _checksum_line(checksum: str) -> bytes:
     return f"sha256 {checksum}\n".encode()

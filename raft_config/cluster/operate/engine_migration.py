@@ -96,7 +96,7 @@ def _plan_founding(node: Node, where: str) -> MovePlan:
             "%(index)d) are copied to %(where)s, with their history and schedules."
         )
         return MovePlan(ETCD, "bring back", text % facts)
-    refusal = "" if node.config.engine != ETCD else _keep_engine("raft")
+    refusal = "" if node.config.engine != ETCD else _keep_engine_message("raft")
     text = _(
         "All nodes refuse changes from now on. Then the settings (%(settings)d in all) are moved "
         "to %(where)s, with their history and schedules."
@@ -106,7 +106,7 @@ def _plan_founding(node: Node, where: str) -> MovePlan:
 
 def _why_not_follow(node: Node, page: LogPage) -> str:
     prefix = node.config.etcd.prefix
-    if page.identity.source != source_of(node):
+    if page.identity.source != _cluster_identity(node):
         return _(
             "The settings in etcd were not moved from the cluster of this node. Choose another "
             "PREFIX in RAFT_CONFIG['ETCD']. Or, if this node should follow them and forget its "
@@ -139,7 +139,10 @@ def move_to_etcd(node: Node, plan: MovePlan, *, user: str = "") -> MigrationResu
     if plan.step in ("move", "bring back"):
         state, data = node.storage.snapshot()
         identity = LogIdentity(
-            uuid.uuid4().hex, state.current_term + 1, source_of(node), state.last_applied
+            generation=uuid.uuid4().hex,
+            term=state.current_term + 1,
+            source=_cluster_identity(node),
+            index=state.last_applied,
         )
         log.create(identity, without_seal(data))  # unless another node has just done so
     page = log.read(1, limit=1)
@@ -149,7 +152,7 @@ def move_to_etcd(node: Node, plan: MovePlan, *, user: str = "") -> MigrationResu
         raise MembershipError(noop("Refused: %(reason)s"), reason=reason)
     members = configuration_of(node.config, page.identity)
     data = log.snapshot_data(page.snapshot)
-    _begin(node, members, page.snapshot.index, page.identity.term, data)
+    _install_snapshot(node, members, page.snapshot.index, page.identity.term, data)
     return local_result(node)
 
 
@@ -173,11 +176,17 @@ def _command(
     values: dict[str, str] | None = None,
     reset: tuple[str, ...] = (),
 ) -> Command:
-    note = Note(time.time(), user[:MAX_NAME_CHARACTERS], "cli", node.node_id, comment)
+    note = Note(
+        changed_at=time.time(),
+        user=user[:MAX_NAME_CHARACTERS],
+        origin="cli",
+        node=node.node_id,
+        comment=comment,
+    )
     return Command(uuid.uuid4().hex, values or {}, reset, note=note)
 
 
-def source_of(node: Node) -> str:
+def _cluster_identity(node: Node) -> str:
     """Return a string that identifies this cluster and its generation."""
     return f"{node.config.cluster_id}/{node.state.configuration.generation}"
 
@@ -192,7 +201,7 @@ def plan_to_raft(node: Node) -> MovePlan:
         text = _("Node %s does not follow etcd.") % node.node_id
         return MovePlan("raft", "done", text)
     names = ", ".join(_first_members(node.config).by_id)
-    refusal = "" if isinstance(node, EtcdNode) else _keep_engine(ETCD)
+    refusal = "" if isinstance(node, EtcdNode) else _keep_engine_message(ETCD)
     moved = etcd_log_of(node.config).moved()
     if moved is not None:
         text = _(
@@ -211,12 +220,14 @@ def move_to_raft(node: EtcdNode, plan: MovePlan) -> MigrationResult:
     """Carry out `plan`; safe to repeat. Raises the errors of `EtcdClient.request`."""
     if plan.step == "done":
         return local_result(node)
-    moved = node.etcd.moved() or _end_log(node)
+    moved = node.etcd.moved()
+    if moved is None:
+        moved = _end_log(node)
     if reason := _why_other_members(node, moved):
         raise MembershipError(noop("Refused: %(reason)s"), reason=reason)
     data = node.etcd.snapshot_data(moved.snapshot, "moved/")
     members = replace(_first_members(node.config), generation=moved.generation)
-    _begin(node, members, moved.snapshot.index, node.state.current_term + 1, data)
+    _install_snapshot(node, members, moved.snapshot.index, node.state.current_term + 1, data)
     return local_result(node)
 
 
@@ -265,10 +276,11 @@ def _follows_etcd(state: NodeState) -> bool:
 
 def _count_settings(node: Node) -> int:
     """The number of settings with a stored value, not counting the package's own records."""
-    return len(stored_settings(node.config.database)[1])
+    _identity, values = stored_settings(node.config.database)
+    return len(values)
 
 
-def _keep_engine(engine: str) -> str:
+def _keep_engine_message(engine: str) -> str:
     return _(
         "Leave %(name)s at %(engine)r until the settings are moved on every node. Change it then."
     ) % {"name": name_of("ENGINE"), "engine": engine}
@@ -281,7 +293,9 @@ def without_seal(data: bytes) -> bytes:
     return dump_snapshot(state, history)
 
 
-def _begin(node: Node, members: Configuration, index: int, term: int, data: bytes) -> None:
+def _install_snapshot(
+    node: Node, members: Configuration, index: int, term: int, data: bytes
+) -> None:
     """Replace everything on this node by the snapshot of another cluster."""
     incarnation = uuid.uuid4().hex
     state = node_with_snapshot(

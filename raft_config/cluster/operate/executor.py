@@ -26,14 +26,14 @@ from .plans import NODE_OPERATIONS, Operation, OperationPlan, QuorumView, make_p
 
 def answer_here(node: Node, operation: Operation, *, only_plan: bool, force: bool) -> OperationPlan:
     """Plan or perform the operation on this node. The result can be sent to another node."""
-    found = plan_here(node, operation)
-    if only_plan or found.is_done:
-        return found
-    if found.refusal and not (force and found.may_force):
-        raise MembershipError(noop("Refused: %(reason)s"), reason=found.refusal)
+    plan = plan_here(node, operation)
+    if only_plan or plan.is_done:
+        return plan
+    if plan.refusal and not (force and plan.may_force):
+        raise MembershipError(noop("Refused: %(reason)s"), reason=plan.refusal)
     index = _carry_out(node, operation)
-    note_event(node, operation, found.text)
-    return replace(found, index=index)
+    note_event(node, operation, plan.text)
+    return replace(plan, index=index)
 
 
 def plan_here(node: Node, operation: Operation) -> OperationPlan:
@@ -53,14 +53,14 @@ def plan_here(node: Node, operation: Operation) -> OperationPlan:
     view = view_of(node)
     if operation.name in ("add", "set_url"):
         view = replace(view, problem=_problem_at(node, operation))
-    found = make_plan(view, operation)
-    if found.is_done and state.is_leader and state.configuration.index > state.commit_index:
+    plan = make_plan(view, operation)
+    if plan.is_done and state.is_leader and state.configuration.index > state.commit_index:
         # A membership change takes effect as soon as it is stored, but until it is committed, a new
         # leader may overwrite it.
         raise UnavailableError(
             noop("The last change of the members is not committed yet. Try again in a moment.")
         )
-    return found
+    return plan
 
 
 def note_event(node: Node, operation: Operation, text: str) -> None:
@@ -72,14 +72,14 @@ def view_of(node: Node) -> QuorumView:
     """Query every member: the leader's own view still includes one that has just died."""
     observed = combine(node, query_others(node), trial=False, with_rollouts=False)
     sound = [facts for facts in observed.survivors if not facts.is_rolled_back]
+    up = [member.node_id for member in observed.nodes if member.is_up]
+    ineligible = [facts.node_id for facts in sound if facts.drained or not facts.may_lead]
     return QuorumView(
         configuration=observed.configuration,
         leader_id=observed.here.leader_id,
         last_log_index=observed.here.last_log_index,
-        up=frozenset(member.node_id for member in observed.nodes if member.is_up),
-        ineligible=frozenset(
-            facts.node_id for facts in sound if facts.drained or not facts.may_lead
-        ),
+        up=frozenset(up),
+        ineligible=frozenset(ineligible),
         match_index={facts.node_id: facts.last_log_index for facts in sound},
         max_lag=node.config.timing.max_batch_entries,
     )
@@ -88,16 +88,17 @@ def view_of(node: Node) -> QuorumView:
 def _problem_at(node: Node, operation: Operation) -> str:
     """Return why the node cannot be reached at this URL or added; "" if nothing is wrong."""
     if operation.node_id == node.node_id:
-        if (failure := ping(node, node.node_id, operation.address)) is None:
+        failure = ping(node, node.node_id, operation.address)
+        if failure is None:
             return ""
         text = _("This node does not answer there. %(error)s")
         return text % {"error": localized_message(failure)}
     try:
-        found = query_facts(node, operation.node_id, operation.address)
+        facts = query_facts(node, operation.node_id, operation.address)
     except PeerError as error:
         text = _("Node %(node)s was not found there. %(error)s")
         return text % {"node": operation.node_id, "error": localized_message(error)}
-    if operation.name == "set_url" or found.is_newcomer:
+    if operation.name == "set_url" or facts.is_newcomer:
         return ""
     text = _(
         "Node %(node)s already has a log of its own. On that node, run `raft_recover --join` with "
@@ -108,7 +109,8 @@ def _problem_at(node: Node, operation: Operation) -> str:
 
 def _carry_out(node: Node, operation: Operation) -> int:
     """Perform the operation. Return the index of its log entry, or 0 if it has none."""
-    node_id, seconds = operation.node_id, node.config.write_timeout_seconds
+    node_id = operation.node_id
+    seconds = node.config.write_timeout_seconds
     match operation.name:
         case "add":
             # Record the new node's incarnation, so that no other database can take its place.
@@ -116,19 +118,21 @@ def _carry_out(node: Node, operation: Operation) -> int:
             newcomer = AddLearner(node_id, operation.address, incarnation, operation.promote)
             return add_learner(require_raft(node), newcomer).index
         case "promote":
-            return (
-                require_raft(node).change_members(Promote(node_id), timeout_seconds=seconds).index
-            )
+            accepted = require_raft(node).change_members(Promote(node_id), timeout_seconds=seconds)
+            return accepted.index
         case "remove":
             return require_raft(node).change_members(Remove(node_id), timeout_seconds=seconds).index
         case "set_url":
             change = ChangeAddress(node_id, operation.address)
             return require_raft(node).change_members(change, timeout_seconds=seconds).index
         case "transfer":
-            transfer_to(node, node_id or transfer_target(view_of(node), node.node_id))
+            target = node_id or transfer_target(view_of(node), node.node_id)
+            transfer_to(node, target)
         case "drain":
-            if node.state.is_leader and (target := transfer_target(view_of(node), node.node_id)):
-                transfer_to(node, target)
+            if node.state.is_leader:
+                target = transfer_target(view_of(node), node.node_id)
+                if target:
+                    transfer_to(node, target)
             node.process(Drain(drained=True))
         case "undrain":
             node.process(Drain(drained=False))

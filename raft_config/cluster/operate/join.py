@@ -67,11 +67,13 @@ def join_cluster() -> bool:
     The driver calls this each second.
     """
     node = get_node()
-    return not isinstance(node, RaftNode) or _joining_of(node).run_next_step()
+    if not isinstance(node, RaftNode):
+        return True
+    return _get_joining(node).run_next_step()
 
 
 @lru_cache(maxsize=1)
-def _joining_of(node: RaftNode) -> Joining:
+def _get_joining(node: RaftNode) -> Joining:
     return Joining(node)
 
 
@@ -83,14 +85,16 @@ class Joining:
         self._problems = OngoingProblems()
         self._pause_deadline = 0.0
         self._retry_at = 0.0
-        self._chosen = ""
+        self._chosen_generation = ""
         """The generation that this process, rather than an operator, has decided to join."""
-        self._has_compared_peers = self._is_url_known = False
+        self._has_compared_peers = False
+        self._is_url_known = False
         node.before_founding = self._may_found
 
     def run_next_step(self) -> bool:
         """Take the next step towards joining. Return whether this node is a member."""
-        node, state = self._node, self._node.state
+        node = self._node
+        state = node.state
         if state.node_id != node.node_id and may_take_another_id(node.config.database):
             # This machine ran as a single site under the default id before it got a NODE_ID.
             _begin_again(node, node.first_state(), unused=state)
@@ -119,7 +123,8 @@ class Joining:
 
     def _ask_to_be_added(self, state: NodeState) -> bool:
         """Ask the member at JOIN, or the peers in the awaited cluster, to add this node."""
-        config, generation = self._node.config, state.configuration.generation
+        config = self._node.config
+        generation = state.configuration.generation
         urls = [config.join]
         if not config.join:
             peers = self._query_peers()
@@ -132,7 +137,8 @@ class Joining:
             if peers.founded and not urls and (not peers.unknown or not generation):
                 self._choose_again(peers, state)
                 return False
-        problems, level = [], logging.INFO
+        problems = []
+        level = logging.INFO
         for url in urls:
             try:
                 ask_to_be_added(self._node, self._member_at(url, generation), url)
@@ -171,7 +177,7 @@ class Joining:
         That cluster's only node may have joined another one. An operator's choice is not
         overridden.
         """
-        if state.configuration.generation in ("", self._chosen):
+        if state.configuration.generation in ("", self._chosen_generation):
             self._join_one_of(peers, state)
             return
         why = (
@@ -181,7 +187,8 @@ class Joining:
         self._log_once(logging.WARNING, f"Node {state.node_id} cannot join {why}")
 
     def _query_peers(self) -> PeerSurvey:
-        config, sent_at = self._node.config, self._node.monotonic()
+        config = self._node.config
+        sent_at = self._node.monotonic()
         answers = query_others(self._node, config.peers).items()
         answered = {config.peers[name]: answer.facts for name, answer in answers if answer.facts}
         unknown = {name: answer for name, answer in answers if answer.facts is None}
@@ -209,23 +216,27 @@ class Joining:
     def _are_values_left_behind(self, peers: PeerSurvey) -> bool:
         """Whether no node has settings, but the former database of one may; if so, log it."""
         node = self._node
-        if not (found := left_behind_by([describe(node), *peers.answered.values()])):
+        owners = left_behind_by([describe(node), *peers.answered.values()])
+        if not owners:
             return False
         self._pause_deadline = max(self._pause_deadline, node.monotonic() + POLL_SECONDS)
         self._log_once(
             logging.WARNING,
             f"Node {node.node_id} neither founds nor joins a cluster without settings: they may "
-            f"still be in the database 'default' of node {found[0].node_id}. Run manage.py "
+            f"still be in the database 'default' of node {owners[0].node_id}. Run manage.py "
             "raft_doctor: it says how to keep them",
         )
         return True
 
     def _may_found(self, state: NodeState) -> bool:
-        return self._node.monotonic() >= self._pause_deadline and self._found_or_join(state)
+        if self._node.monotonic() < self._pause_deadline:
+            return False
+        return self._found_or_join(state)
 
     def _found_or_join(self, state: NodeState) -> bool:
         """Join the peers' cluster if there is one. Return whether this node may found one."""
-        node, members = self._node, state.configuration.by_id
+        node = self._node
+        members = state.configuration.by_id
         first = node.first_state()
         if first.configuration.by_id.keys() != members.keys():
             # PEERS was changed before the first start.
@@ -233,12 +244,12 @@ class Joining:
             return False
         peers = self._query_peers()
         generation = state.configuration.generation
-        if own := {
-            url: peer for url, peer in peers.founded.items() if peer.generation == generation
-        }:
+        own = {url: peer for url, peer in peers.founded.items() if peer.generation == generation}
+        if own:
             # A peer is in this node's own cluster. Its leader will send the log, unless this node
             # was removed or has lost its database.
-            url, database = next(iter(own)), (node.node_id, state.incarnation)
+            url = next(iter(own))
+            database = (node.node_id, state.incarnation)
             if any(peer.knows_another_database_of(*database) for peer in own.values()):
                 self._log_once(
                     logging.WARNING,
@@ -268,23 +279,26 @@ class Joining:
         `state` is this node's state at the time when the peers were queried.
         """
         node = self._node
-        own = state.configuration.generation
-        others = [peer for peer in peers.founded.values() if peer.generation != own]
+        own_generation = state.configuration.generation
+        others = [peer for peer in peers.founded.values() if peer.generation != own_generation]
         if not others or self._are_values_left_behind(peers):
             return
-        found = {peer.generation: peer for peer in others if peer.is_in_use}
-        if not found:
+        candidates = {peer.generation: peer for peer in others if peer.is_in_use}
+        if not candidates:
             if peers.unknown:
                 self._log_waiting(peers.unknown)
                 return
             first = min(others, key=lambda peer: peer.node_id)
             if state.last_log_index and node.node_id < first.node_id:
                 return  # the others join this node
-            found = {first.generation: first}
-        if len(found) == 1 and forget_all(node, *found, unused=state):
-            (self._chosen,) = found
-            return
-        names = ", ".join(sorted(facts.node_id for facts in found.values()))
+            candidates = {first.generation: first}
+        if len(candidates) == 1:
+            (generation,) = candidates
+            is_wiped = forget_all(node, generation, unused=state)
+            if is_wiped:
+                self._chosen_generation = generation
+                return
+        names = ", ".join(sorted(facts.node_id for facts in candidates.values()))
         self._log_once(
             logging.WARNING,
             f"There are several clusters: node {node.node_id} does not join {names}, because "
@@ -293,8 +307,10 @@ class Joining:
 
     def _announce_url(self) -> None:
         """Announce this node's URL. Only once, so that an operator can change it later."""
-        node, state = self._node, self._node.state
-        url, own = node.config.url, state.configuration.by_id.get(node.node_id)
+        node = self._node
+        state = node.state
+        url = node.config.url
+        own = state.configuration.by_id.get(node.node_id)
         if self._is_url_known or not url or own is None:
             return
         if own.address == url:
@@ -305,9 +321,11 @@ class Joining:
         try:
             if state.is_leader:
                 add_joining_node(node, node.node_id, url, state.incarnation)
+                return
+            leader = _find_leader(node, state)
             # Check membership first: this request would re-add a node that was removed while it was
             # down.
-            elif (leader := _find_leader(node, state)) and node.node_id in leader.members:
+            if leader and node.node_id in leader.members:
                 ask_to_be_added(node, leader.node_id, node.address_of(leader.node_id))
         except RaftConfigError as error:
             text = f"The cluster has not accepted the new URL of node {node.node_id}, {url}"
@@ -316,9 +334,9 @@ class Joining:
 
 def _find_leader(node: Node, state: NodeState) -> Facts | None:
     """Query the members for the leader, whose messages do not reach a node that has moved."""
-    found = [answer.facts for answer in query_others(node).values() if answer.facts]
+    peers = [answer.facts for answer in query_others(node).values() if answer.facts]
     ours = state.configuration.generation
-    leaders = [facts for facts in found if (facts.role, facts.generation) == ("leader", ours)]
+    leaders = [facts for facts in peers if (facts.role, facts.generation) == ("leader", ours)]
     return max(leaders, key=lambda facts: facts.term, default=None)
 
 
@@ -363,7 +381,8 @@ def forget_all(node: Node, generation: str, *, unused: NodeState | None = None) 
 
 
 def _begin_again(node: Node, state: NodeState, *, unused: NodeState | None) -> bool:
-    if not begin_as_newcomer(node.config.database, state, unused=unused):
+    is_wiped = begin_as_newcomer(node.config.database, state, unused=unused)
+    if not is_wiped:
         return False
     node.latest.note(node.state)
     refresher_of(node.config).publish(0, state.incarnation)

@@ -19,7 +19,8 @@ logger = logging.getLogger("raft_config")
 
 POLL_SECONDS = 0.01
 
-STOPPED, RESUMED = "driver stopped", "driver resumed"
+STOPPED = "driver stopped"
+RESUMED = "driver resumed"
 """Journal events that distinguish a drain by a stopping driver from one by an operator."""
 
 _DRIVER_ID = uuid.uuid4().hex
@@ -91,8 +92,10 @@ def prepare_to_stop(node: Node) -> None:
         state = node.state
         if state.is_only_voter or state.drained:
             return
-        if state.is_leader and not transfer_leadership(node):
-            return
+        if state.is_leader:
+            is_transferred = transfer_leadership(node)
+            if not is_transferred:
+                return
         node.process(Drain(drained=True))
         node.journal.note(STOPPED, subject=_DRIVER_ID)
 
@@ -128,8 +131,8 @@ def resume_after_other_driver(node: Node) -> None:
 
     In a rolling deployment the old driver stops after the new one has started.
     """
-    seen = node.latest.seen
-    if seen is None or not seen.drained:
+    last_seen = node.latest.seen
+    if last_seen is None or not last_seen.drained:
         return
     event = node.journal.rings.latest_of(STOPPED, RESUMED, "operator")
     if event is not None and event.kind == STOPPED and event.subject != _DRIVER_ID:

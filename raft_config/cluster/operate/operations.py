@@ -36,13 +36,13 @@ def perform(
     Raises MembershipError (refused, nothing was done), InvalidCommandError, and the errors of
     `plan`.
     """
-    found = _send_with_retries(
+    result = _send_with_retries(
         operation, only_plan=False, force=force, timeout_seconds=timeout_seconds
     )
-    if found.index and operation.node_id != get_node().node_id:
+    if result.index and operation.node_id != get_node().node_id:
         # The caller will query this node next.
-        get_node().wait_until_applied(found.index, MIN_ATTEMPT_SECONDS)
-    return found
+        get_node().wait_until_applied(result.index, MIN_ATTEMPT_SECONDS)
+    return result
 
 
 def _send_with_retries(
@@ -70,14 +70,14 @@ def _send_with_retries(
     # Retrying is safe: if an earlier attempt succeeded, the next one reports `is_done`.
     attempts = Attempts(node, time.monotonic() + timeout_seconds)
     try:
-        found = attempts.run(attempt)
+        result = attempts.run(attempt)
     except NotLeaderError as error:
         if error.leader_id is None and node.state.configuration.voters:  # not while it is joining
-            raise _without_a_leader(node) from error
+            raise _no_leader_error(node) from error
         raise
-    if attempts.may_be_done and found.is_done and not only_plan:
-        note_event(node, operation, found.text)
-    return found
+    if attempts.may_be_done and result.is_done and not only_plan:
+        note_event(node, operation, result.text)
+    return result
 
 
 def _attempt(
@@ -85,21 +85,22 @@ def _attempt(
 ) -> OperationPlan:
     node.wake()
     state = node.lead_if_alone()
-    where = state.leader_id
+    responsible_id = state.leader_id
     if operation.name in NODE_OPERATIONS:
         is_member = operation.node_id in state.configuration.by_id
-        where = operation.node_id if is_member else node.node_id
-    if where is None or where in (node.node_id, ETCD):
+        responsible_id = operation.node_id if is_member else node.node_id
+    if responsible_id is None or responsible_id in (node.node_id, ETCD):
         return answer_here(node, operation, only_plan=only_plan, force=force)
     payload = {**asdict(operation), "only_plan": only_plan, "force": force}
-    found = node.transport.call(where, node.address_of(where), "operate", payload, seconds)
-    answer = read_reply(OperationPlan, where, found)
+    url = node.address_of(responsible_id)
+    reply = node.transport.call(responsible_id, url, "operate", payload, seconds)
+    answer = read_reply(OperationPlan, responsible_id, reply)
     if not (only_plan or answer.is_done):
         note_event(node, operation, answer.text)
     return answer
 
 
-def _without_a_leader(node: Node) -> UnavailableError:
+def _no_leader_error(node: Node) -> UnavailableError:
     """Return the error for a cluster without a leader. It says how many voters are up."""
     view = view_of(node)
     sentence = noop(
@@ -123,5 +124,7 @@ def check(operation: Operation) -> None:
     """Raise InvalidCommandError if the operation is malformed."""
     if operation.name not in PLANS:
         raise InvalidCommandError(noop("There is no operation %(name)r."), name=operation.name)
-    if operation.name in ("add", "set_url") and (problem := url_problem(operation.address)):
-        raise InvalidCommandError(noop("The URL %(problem)s"), problem=problem)
+    if operation.name in ("add", "set_url"):
+        problem = url_problem(operation.address)
+        if problem:
+            raise InvalidCommandError(noop("The URL %(problem)s"), problem=problem)

@@ -102,7 +102,7 @@ def _no_member(view: QuorumView, node_id: str) -> str:
 
 def quorum_text(view: QuorumView, after: QuorumView | None = None) -> str:
     """How many voters there are and how many are needed, now and after a change."""
-    now = _counted(view)
+    now = _voters_in_words(view)
     if after is None or after.configuration.voters == view.configuration.voters:
         up = len(view.up_voters)
         text = ngettext(
@@ -117,10 +117,10 @@ def quorum_text(view: QuorumView, after: QuorumView | None = None) -> str:
         "Now: %(now)s. Afterwards: %(after)s, %(up)d are up.",
         up,
     )
-    return text % {"now": now, "after": _counted(after), "up": up} + _warning(after)
+    return text % {"now": now, "after": _voters_in_words(after), "up": up} + _quorum_warning(after)
 
 
-def _counted(view: QuorumView) -> str:
+def _voters_in_words(view: QuorumView) -> str:
     voters = len(view.configuration.voters)
     text = ngettext(
         "%(voters)d voter, %(needed)d needed", "%(voters)d voters, %(needed)d needed", voters
@@ -128,7 +128,7 @@ def _counted(view: QuorumView) -> str:
     return text % {"voters": voters, "needed": view.configuration.majority}
 
 
-def _warning(after: QuorumView) -> str:
+def _quorum_warning(after: QuorumView) -> str:
     voters = len(after.configuration.voters)
     if after.spare == 0 and voters > 1:
         return " " + _("If one more voter fails then, no change can be made.")
@@ -166,7 +166,7 @@ def _add(view: QuorumView, operation: Operation) -> OperationPlan:
             "`raft_members set-url`."
         )
         return OperationPlan("", refusal % names)
-    refusal = _owner_of(view, operation) or view.problem
+    refusal = _why_url_is_taken(view, operation) or view.problem
     member = Member(operation.node_id, operation.address, voter=operation.promote)
     after = view.after(view.configuration.with_member(member))
     if operation.promote:
@@ -187,7 +187,8 @@ def _promote(view: QuorumView, operation: Operation) -> OperationPlan:
     after = view.after(view.configuration.with_member(replace(member, voter=True)))
     text = _("Node %(node)s gets a vote.") % {"node": node_id}
     text = f"{text} {quorum_text(view, after)}"
-    if not (refusal := _why_not_ready(view, node_id)):
+    refusal = _why_not_ready(view, node_id)
+    if not refusal:
         return _unless_quorum_is_lost(text, after)
     # A member cannot help to commit until it has caught up, so the others must form a quorum.
     without = replace(after, up=after.up - {node_id})
@@ -224,14 +225,14 @@ def _set_url(view: QuorumView, operation: Operation) -> OperationPlan:
         return OperationPlan(_("Node %(node)s is already at %(url)s.") % names, is_done=True)
     text = _("The URL of node %(node)s changes from %(old)s to %(url)s.") % names
     text = f"{text} {quorum_text(view)}"
-    if taken := _owner_of(view, operation):
-        return OperationPlan(text, taken)
+    if refusal := _why_url_is_taken(view, operation):
+        return OperationPlan(text, refusal)
     # If the node does not answer at the new URL, the others must form a quorum without it.
     without = replace(view, up=view.up - {member.node_id})
     return OperationPlan(text, view.problem, may_force=bool(view.problem) and without.spare >= 0)
 
 
-def _owner_of(view: QuorumView, operation: Operation) -> str:
+def _why_url_is_taken(view: QuorumView, operation: Operation) -> str:
     """Return a refusal if another member has this URL; otherwise "".
 
     One node with two ids would count twice in a majority.
@@ -246,12 +247,11 @@ def _owner_of(view: QuorumView, operation: Operation) -> str:
 
 def transfer_target(view: QuorumView, leader_id: str | None) -> str:
     """Return the eligible voter with the most complete log; "" if there is none."""
-    found = [
-        (view.match_index.get(node_id, 0), node_id)
-        for node_id in view.up_voters - view.ineligible
-        if node_id != leader_id and view.lag(node_id) <= view.max_lag
-    ]
-    return max(found, default=(0, ""))[1]
+    eligible = view.up_voters - view.ineligible - {leader_id}
+    candidates = [node_id for node_id in eligible if view.lag(node_id) <= view.max_lag]
+    if not candidates:
+        return ""
+    return max(candidates, key=lambda node_id: (view.match_index.get(node_id, 0), node_id))
 
 
 def _transfer(view: QuorumView, operation: Operation) -> OperationPlan:
@@ -287,8 +287,8 @@ def _drain(view: QuorumView, operation: Operation) -> OperationPlan:
     if node_id == view.leader_id:
         text += " " + _("It is the leader, so another node takes over.")
     if others:
-        left = _("Nodes that can lead: %(others)s.") % facts
-        return OperationPlan(f"{text} {left} {quorum_text(view)}")
+        remaining = _("Nodes that can lead: %(others)s.") % facts
+        return OperationPlan(f"{text} {remaining} {quorum_text(view)}")
     refusal = _("Node %(node)s is the only one that can lead now.")
     is_follower = view.leader_id not in (None, node_id)
     return OperationPlan(text, refusal % facts, may_force=is_follower)

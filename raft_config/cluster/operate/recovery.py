@@ -65,10 +65,11 @@ def is_empty(node: Node) -> bool:
 def restore_backup(node: Node, backup: Backup, *, user: str = "") -> NodeState:
     """Make this node a new cluster of one with the content of the backup."""
     _refuse_with_etcd(node)
-    state = _founder(node, backup.index + 1, backup.term + 1, removed=())
+    state = _new_cluster_state(node, backup.index + 1, backup.term + 1, removed=())
     comment = RESTORED % {"node": backup.node_id, "index": backup.index}
     facts = {"event": "restored", "cluster": backup.cluster_id, "index": backup.index}
-    entries, muted = _audit(node, state, facts, comment, user), _mark_after_restore(node)
+    entries = _audit_entries(node, state, facts, comment, user)
+    muted = _mark_after_restore(node)
     watcher.listen()  # before the change, so that this process's listeners are notified too
     begin_from_backup(node.config.database, state, backup.data, entries, muted=muted)
     _announce(node, state, comment, user)
@@ -138,9 +139,10 @@ def plan_recovery(node: Node) -> Recovery:
     _refuse_with_etcd(node)
     configuration = node.state.configuration
     answers = query_all(node)
-    left = survivors(configuration, [answer.facts for answer in answers.values() if answer.facts])
-    found = {facts.node_id: facts for facts in left}
-    if node.node_id not in found:
+    answered = [answer.facts for answer in answers.values() if answer.facts]
+    remaining = survivors(configuration, answered)
+    by_id = {facts.node_id: facts for facts in remaining}
+    if node.node_id not in by_id:
         raise MembershipError(
             noop(
                 "Node %(node)s is not a member of a cluster. Run `raft_recover --join` with the "
@@ -148,21 +150,24 @@ def plan_recovery(node: Node) -> Recovery:
             ),
             node=node.node_id,
         )
-    others = _("does not have the database that the members expect")
-    silent = {peer: answers[peer].problem or others for peer in answers if peer not in found}
-    own = found[node.node_id]
-    answered = [answer.facts for answer in answers.values() if answer.facts]
-    refusal = _refusal(configuration, own, left) or _settings_elsewhere(own, answered)
-    return Recovery(own, found, silent, refusal)
+    wrong_database = _("does not have the database that the members expect")
+    silent = {}
+    for peer, answer in answers.items():
+        if peer not in by_id:
+            silent[peer] = answer.problem or wrong_database
+    own = by_id[node.node_id]
+    refusal = _why_not_recover(configuration, own, remaining) or _why_join_instead(own, answered)
+    return Recovery(own=own, survivors=by_id, silent=silent, refusal=refusal)
 
 
-def _settings_elsewhere(own: Facts, answered: Sequence[Facts]) -> str:
+def _why_join_instead(own: Facts, answered: Sequence[Facts]) -> str:
     """Return a refusal if this node is blank and another cluster has settings; else "".
 
     A cluster recovered from a blank node would serve the defaults.
     """
-    others = (facts for facts in answered if facts.generation != own.generation)
-    names = ", ".join(facts.node_id for facts in others if facts.has_cluster and not facts.is_blank)
+    others = [facts for facts in answered if facts.generation != own.generation]
+    with_settings = [facts for facts in others if facts.has_cluster and not facts.is_blank]
+    names = ", ".join(facts.node_id for facts in with_settings)
     if not (names and own.is_blank):
         return ""
     text = _(
@@ -172,10 +177,11 @@ def _settings_elsewhere(own: Facts, answered: Sequence[Facts]) -> str:
     return text % names
 
 
-def _refusal(configuration: Configuration, own: Facts, left: Sequence[Facts]) -> str:
-    """Return why recovery is refused here, or "". `left` has the most complete log first."""
-    voters = {facts.node_id for facts in left if not facts.is_rolled_back} & configuration.voters
-    best = left[0]
+def _why_not_recover(configuration: Configuration, own: Facts, remaining: Sequence[Facts]) -> str:
+    """Return why recovery is refused here, or "". `remaining` has the most complete log first."""
+    sound = {facts.node_id for facts in remaining if not facts.is_rolled_back}
+    voters = sound & configuration.voters
+    best = remaining[0]
     if configuration.is_majority(voters):
         return _(
             "The quorum is not lost: %(up)d of %(voters)d voters answer. If none of them leads, "
@@ -201,13 +207,13 @@ def recover(
 
     Raises MembershipError if `plan_recovery` refuses.
     """
-    found = plan_recovery(node)
-    if found.refusal:
-        raise MembershipError(noop("Refused: %(reason)s"), reason=found.refusal)
+    recovery = plan_recovery(node)
+    if recovery.refusal:
+        raise MembershipError(noop("Refused: %(reason)s"), reason=recovery.refusal)
     with override(None):  # comments in the log are always in English
-        comment = f"Recovered on node {found.words}. {found.loss}"
+        comment = f"Recovered on node {recovery.words}. {recovery.loss}"
     state = _continue_alone(node, "recovered", comment, user, on_progress)
-    _announce(node, state, f"Recovered: {found.words}", user)
+    _announce(node, state, f"Recovered: {recovery.words}", user)
     return state
 
 
@@ -215,7 +221,8 @@ def _continue_alone(
     node: Node, event: str, comment: str, user: str, on_progress: ProgressListener
 ) -> NodeState:
     """Start a new cluster of one from all entries in this node's log."""
-    node_id, muted = node.node_id, ""
+    node_id = node.node_id
+    muted = ""
     if event == "detached":
         muted = MUTED_AS_COPY
     elif node.copies.is_copy() and not node.storage.values([MUTED]):
@@ -224,9 +231,9 @@ def _continue_alone(
     def make_state(before: NodeState) -> tuple[NodeState, Sequence[Entry]]:
         removed = [peer for peer in before.configuration.by_id if peer not in (node_id, ETCD)]
         index, term = before.last_log_index + 1, before.current_term + 1
-        state = _founder(node, index, term, removed=removed)
+        state = _new_cluster_state(node, index, term, removed=removed)
         facts = {"event": event, "without": removed, "index": before.last_log_index}
-        return state, _audit(node, state, facts, comment, user)
+        return state, _audit_entries(node, state, facts, comment, user)
 
     return begin_as_survivor(node.config.database, make_state, on_progress, muted=muted)
 
@@ -246,7 +253,8 @@ def plan_detaching(node: Node) -> Standing:
                 "original. Afterwards, `raft_config move` can take this site to an etcd of its own."
             )
         )
-    standing, state = node.copies.standing(), node.state
+    standing = node.copies.standing()
+    state = node.state
     # With etcd, only the database's location can identify a copy. So trust an operator who has
     # removed ENGINE.
     if standing is Standing.ORIGINAL and not (state.is_alone or ETCD in state.configuration.voters):
@@ -273,7 +281,8 @@ def detach(
 
 def confirm_move(node: Node, *, user: str = "") -> None:
     """Let a database that was moved act as its node again. Raises MembershipError for a copy."""
-    if not node.copies.confirm_move():
+    is_confirmed = node.copies.confirm_move()
+    if not is_confirmed:
         raise MembershipError(
             noop("Node %(node)s is still running with another database. Stop it there first."),
             node=node.state.node_id,
@@ -298,21 +307,21 @@ def plan_joining(node: Node, url: str) -> Facts:
         raise MembershipError(
             noop("Set RAFT_CONFIG['URL'] to the URL at which the members reach this node.")
         )
-    found = query_facts(node, node.transport.identify(url), url)
-    if found.is_newcomer:
+    member = query_facts(node, node.transport.identify(url), url)
+    if member.is_newcomer:
         raise MembershipError(
             noop("Node %(node)s at %(url)s is not a member of a cluster itself."),
-            node=found.node_id,
+            node=member.node_id,
             url=url,
         )
     generation = node.state.configuration.generation
-    if found.generation == generation:  # a copy must not take the place of its original
+    if member.generation == generation:  # a copy must not take the place of its original
         node.copies.require_original()
     is_waiting = not node.state.configuration.members
-    is_member = node.node_id in found.members and found.generation == generation
+    is_member = node.node_id in member.members and member.generation == generation
     # This node left that cluster by a restore or a recovery. The leader would refuse it too, but
     # only after this node had wiped its settings.
-    has_left = not is_empty(node) and found.knows_another_database_of(
+    has_left = not is_empty(node) and member.knows_another_database_of(
         node.node_id, node.state.incarnation
     )
     if (is_member or has_left) and not is_waiting:
@@ -323,9 +332,9 @@ def plan_joining(node: Node, url: str) -> Facts:
                 "that `raft_status` shows as up has joined by itself: then do nothing.)"
             ),
             node=node.node_id,
-            other=found.node_id,
+            other=member.node_id,
         )
-    return found
+    return member
 
 
 def join_again(node: Node, url: str) -> int:
@@ -334,22 +343,24 @@ def join_again(node: Node, url: str) -> int:
     It is safe to repeat this until it succeeds. Raises MembershipError, PeerError, NotLeaderError.
     """
     state = node.state
-    found = plan_joining(node, url)
+    member = plan_joining(node, url)
     # The driver may be joining at the same time, and members accept only the incarnation whose
     # request came first. So a node that was already waiting to join is not wiped again.
     waits_for = None if state.configuration.members else state.configuration.generation
-    if waits_for not in ("", found.generation):
-        is_new = not state.last_log_index and forget_all(node, found.generation, unused=state)
-        if not is_new or node.state.configuration.generation != found.generation:
-            forget_all(node, found.generation)
+    if waits_for not in ("", member.generation):
+        is_wiped = False
+        if not state.last_log_index:
+            is_wiped = forget_all(node, member.generation, unused=state)
+        if not is_wiped or node.state.configuration.generation != member.generation:
+            forget_all(node, member.generation)
     seconds = 2 * node.config.write_timeout_seconds
     deadline = node.monotonic() + seconds
     # If this node led until it was removed, the others are still electing a leader.
     while node.monotonic() < deadline:
         with suppress(NotLeaderError):
-            return ask_to_be_added(node, found.node_id, url, seconds)
+            return ask_to_be_added(node, member.node_id, url, seconds)
         time.sleep(node.config.timing.heartbeat_interval_seconds)
-    return ask_to_be_added(node, found.node_id, url, seconds)
+    return ask_to_be_added(node, member.node_id, url, seconds)
 
 
 # -- common steps
@@ -366,7 +377,7 @@ def _refuse_with_etcd(node: Node) -> None:
         )
 
 
-def _founder(node: Node, index: int, term: int, *, removed: Sequence[str]) -> NodeState:
+def _new_cluster_state(node: Node, index: int, term: int, *, removed: Sequence[str]) -> NodeState:
     """The state of a new cluster of one, whose log begins after `index`."""
     incarnation = uuid.uuid4().hex
     configuration = Configuration(
@@ -380,16 +391,16 @@ def _founder(node: Node, index: int, term: int, *, removed: Sequence[str]) -> No
     )
 
 
-def _audit(
+def _audit_entries(
     node: Node, state: NodeState, facts: Mapping[str, object], comment: str, user: str
 ) -> list[Entry]:
     """Two entries that set and reset AUDIT_NAME, leaving a record in the history but no value."""
     note = Note(
-        time.time(),
-        user[:MAX_NAME_CHARACTERS],
-        "cli",
-        node.node_id,
-        comment[:MAX_COMMENT_CHARACTERS],
+        changed_at=time.time(),
+        user=user[:MAX_NAME_CHARACTERS],
+        origin="cli",
+        node=node.node_id,
+        comment=comment[:MAX_COMMENT_CHARACTERS],
     )
     text = json.dumps({**facts, "generation": state.configuration.generation})
     commands = [

@@ -50,22 +50,22 @@ def _require_all_stopped(node: Node, index: int) -> None:
 
     A node that has applied the command may have returned its result to a caller.
     """
-    state, others = node.state, list[Facts]()
+    state = node.state
+    others: list[Facts] = []
     if isinstance(node, EtcdNode):
         announced = node.roster.read().announced
-        further = [
-            name for name in announced if not announced[name].is_halted and name != node.node_id
-        ]
+        running = [name for name in announced if not announced[name].is_halted]
+        not_stopped = [name for name in running if name != node.node_id]
     else:
         others = [answer.facts for answer in query_all(node).values() if answer.facts]
-        further = [facts.node_id for facts in others if facts.last_applied >= index]
-    if further:
+        not_stopped = [facts.node_id for facts in others if facts.last_applied >= index]
+    if not_stopped:
         raise InvalidCommandError(
             noop(
                 "Node %(node)s has not stopped before entry %(index)d, so it cannot be skipped. "
                 "Correct the nodes that have stopped."
             ),
-            node=further[0],
+            node=not_stopped[0],
             index=index,
         )
     for facts in others:

@@ -44,17 +44,20 @@ def all_halted(observed: Observation) -> list[Facts]:
     """The nodes that have halted for the same reason, if no healthy one is left to lead."""
     if ETCD in observed.configuration.voters:
         return [observed.own] if observed.own.halted_by else []
-    up = [member.facts for member in observed.voters if member.is_up and member.facts]
-    halted, majority = [facts for facts in up if facts.halted_by], observed.configuration.majority
-    # Halted nodes still vote, but not for a node that has missed the entry at which they stopped.
-    can_lead = any(
-        facts.node_id == observed.leader_id
-        or sum(other.log <= facts.log for other in up) >= majority
-        for facts in up
-        if not facts.halted_by
-    )
-    if len(up) < majority or not halted or can_lead:
+    up_voters = [member for member in observed.voters if member.is_up]
+    up = [member.facts for member in up_voters if member.facts]
+    halted = [facts for facts in up if facts.halted_by]
+    majority = observed.configuration.majority
+    if len(up) < majority or not halted:
         return []
+    for candidate in up:
+        if candidate.halted_by:
+            continue
+        # Halted nodes still vote, but not for a node that has missed the entry at which they
+        # stopped.
+        votes = sum(voter.log <= candidate.log for voter in up)
+        if candidate.node_id == observed.leader_id or votes >= majority:
+            return []
     furthest = max(halted, key=lambda facts: facts.last_applied)
     return [facts for facts in halted if facts.halted_by == furthest.halted_by]
 
@@ -62,12 +65,16 @@ def all_halted(observed: Observation) -> list[Facts]:
 def _quorum(observed: Observation) -> Finding:
     if observed.is_leader_slow:
         return findings.LEADER_SLOW("leader", leader=observed.leader_id)
-    up, voters, spare = observed.up_voters, len(observed.voters), observed.spare_voters
-    if spare < 0 and (refusing := [member.node_id for member in observed.voters if member.refuses]):
-        return findings.REFUSED_BY_MEMBERS("leader", nodes=", ".join(refusing))
-    if spare < 0 and (moving := [member for member in observed.others if member.follows_etcd]):
-        return findings.MOVE_UNFINISHED("leader", node=moving[0].node_id)
+    up = observed.up_voters
+    voters = len(observed.voters)
+    spare = observed.spare_voters
     if spare < 0:
+        refusing = [member.node_id for member in observed.voters if member.refuses]
+        if refusing:
+            return findings.REFUSED_BY_MEMBERS("leader", nodes=", ".join(refusing))
+        moved = [member for member in observed.others if member.follows_etcd]
+        if moved:
+            return findings.MOVE_UNFINISHED("leader", node=moved[0].node_id)
         remedy, places = how_to_recover(observed)
         if observed.configuration.is_majority(observed.sound_voters):
             remedy = findings.NOTHING_LOST
@@ -96,7 +103,7 @@ def not_a_member(observed: Observation, probes: Probes) -> Finding:
         remedy = "" if observed.config.join else findings.NODE_REFUSES.remedy
         problem = localized_message(probes.join)
         return findings.JOIN_FAILS("node", remedy=remedy, problem=problem, **names)
-    database = observed.own.node_id, observed.own.incarnation
+    database = (observed.own.node_id, observed.own.incarnation)
     if probes.join is None or not probes.join.knows_another_database_of(*database):
         return _waits_to_be_added(observed, url)
     member_id = probes.join.node_id

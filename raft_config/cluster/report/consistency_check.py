@@ -67,12 +67,13 @@ class ConsistencyCheck:
                 start_thread("raft-digests", self._renew_digests, node)
             if self._under_way:
                 if all(future.done() for future in self._under_way.values()):
-                    answers, self._under_way = collect(self._under_way, 0.0), {}
+                    answers = collect(self._under_way, 0.0)
+                    self._under_way = {}
                     compare_hashes(node, self._before, answers)
             elif time.monotonic() >= self._next_at:
                 self._next_at = time.monotonic() + INTERVAL_SECONDS
-                if _compares(node):
-                    self._before = hashes_of(node)
+                if _should_compare(node):
+                    self._before = _own_hashes(node)
                     self._under_way = begin_survey(node, PAGE_SECONDS)
 
     def _renew_digests(self, node: Node) -> None:
@@ -89,7 +90,7 @@ class ConsistencyCheck:
             connections.close_all()
 
 
-def _compares(node: Node) -> bool:
+def _should_compare(node: Node) -> bool:
     """Whether this node runs the comparison: the leader does, and every node with etcd.
 
     So does a former leader that has raised an alarm, because no other node can clear it.
@@ -99,7 +100,7 @@ def _compares(node: Node) -> bool:
     return is_responsible or bool(node.journal.rings.disagreement())
 
 
-def hashes_of(node: Node) -> dict[int, int]:
+def _own_hashes(node: Node) -> dict[int, int]:
     """The hashes of its values that this node knows, by index."""
     return dict([node.storage.checked_hash(), node.storage.applied_hash()])
 
@@ -111,37 +112,32 @@ def compare_hashes(
 
     `before` holds this node's hashes from before the query. Its current hashes are used too.
     """
-    ours = {**before, **hashes_of(node)}
-    known = node.journal.rings.disagreement()
+    ours = {**before, **_own_hashes(node)}
+    reported_id = node.journal.rings.disagreement()
     generation = node.state.configuration.generation
-    agrees = {
-        node_id: all(ours[index] == theirs[index] for index in common)
-        for node_id, answer in answers.items()
-        if answer.facts is not None
-        and answer.facts.generation == generation
-        and (theirs := answer.facts.hashes)
-        and (common := {index for index in theirs.keys() & ours.keys() if index})
-    }
+    agrees = _agreement_by_peer(ours, answers, generation)
     differing = sorted(node_id for node_id, is_equal in agrees.items() if not is_equal)
     # If several nodes differ and none agrees, this one is wrong.
-    is_wrong = not any(agrees.values()) and (len(differing) > 1 or known == node.node_id)
+    is_wrong = not any(agrees.values()) and (len(differing) > 1 or reported_id == node.node_id)
     wrong = [node.node_id] if is_wrong else differing
     agrees[node.node_id] = any(agrees.values())
     others = [answer.facts for answer in answers.values()]
     own = stored_digests(node.config.database, node.node_id)
     machines = compare_machines(generation, own, others) if names_of_machines() else []
     # With etcd, the other nodes are known by their digests alone.
-    equal = {name for comparison in machines for name in comparison.groups[0]} - answers.keys()
-    agrees = dict.fromkeys(equal, True) | agrees
-    if not differing and (
-        found := next((comparison for comparison in machines if comparison.differing), None)
-    ):
-        if known not in found.differing:
+    for machine in machines:
+        for node_id in machine.groups[0]:
+            if node_id not in answers:
+                agrees.setdefault(node_id, True)
+    differing_machines = [machine for machine in machines if machine.differing]
+    if differing_machines and not differing:
+        first = differing_machines[0]
+        if reported_id not in first.differing:
             with translation.override(None):
-                logger.critical("%s", found.finding().sentence, extra={"node": node.node_id})
-            subject = found.differing[0]
+                logger.critical("%s", first.finding().sentence, extra={"node": node.node_id})
+            subject = first.differing[0]
             node.journal.note("disagreement", subject=subject, term=node.state.current_term)
-    elif differing and known not in wrong:
+    elif differing and reported_id not in wrong:
         facts = {"node": node.node_id, "peer": differing[0]}
         logger.critical(
             "Node %s has applied different changes from this node. Run raft_verify on both.",
@@ -149,8 +145,23 @@ def compare_hashes(
             extra=facts,
         )
         node.journal.note("disagreement", subject=wrong[0], term=node.state.current_term)
-    elif known and agrees.get(known):
-        node.journal.note("agreement", subject=known, term=node.state.current_term)
+    elif reported_id and agrees.get(reported_id):
+        node.journal.note("agreement", subject=reported_id, term=node.state.current_term)
+
+
+def _agreement_by_peer(
+    ours: Mapping[int, int], answers: Mapping[str, PeerAnswer], generation: str
+) -> dict[str, bool]:
+    """Whether each peer's hashes equal ours. Peers that cannot be compared are left out."""
+    agrees = {}
+    for node_id, answer in answers.items():
+        if answer.facts is None or answer.facts.generation != generation:
+            continue
+        theirs = answer.facts.hashes
+        common_indexes = (theirs.keys() & ours.keys()) - {0}
+        if common_indexes:
+            agrees[node_id] = all(ours[index] == theirs[index] for index in common_indexes)
+    return agrees
 
 
 comparison: Final = ConsistencyCheck()

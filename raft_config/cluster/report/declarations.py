@@ -52,7 +52,11 @@ def own_declarations() -> Declarations:
 
 
 def _declaration(name: str, setting: Setting) -> Declaration:
-    type_name = f"{setting.type_name}{' | None' * setting.nullable}{', secret' * setting.secret}"
+    type_name = setting.type_name
+    if setting.nullable:
+        type_name += " | None"
+    if setting.secret:
+        type_name += ", secret"
     members = sorted(repr(member.value) for member in setting.enum or ())
     try:
         default = "" if setting.is_secret else setting.encode_plain(setting.default)
@@ -91,25 +95,30 @@ class DeclarationComparison:
 
 def compare_declarations(node: Node, observed: Observation) -> DeclarationComparison:
     """Query the other members for their declarations, and compare them with ours."""
-    differences, is_complete = {}, True
+    differences = {}
+    is_complete = True
     for member in observed.others:
-        node_id, facts = member.node_id, member.facts
+        node_id = member.node_id
+        facts = member.facts
         if node_id == ETCD or facts is None or facts.version < SINCE_VERSION:
             is_complete = False
             continue
-        url, seconds = node.address_of(node_id), node.config.write_timeout_seconds
+        url = node.address_of(node_id)
+        seconds = node.config.write_timeout_seconds
         try:
             reply = node.transport.call(node_id, url, "declarations", {}, seconds)
             theirs = read_reply(Declarations, node_id, reply)
             differences[node_id] = _differences(own_declarations(), theirs)
         except RaftConfigError:  # a network or declaration error; other findings report it
             is_complete = False
-        is_complete = is_complete and facts.release == observed.own.release
+        if facts.release != observed.own.release:
+            is_complete = False
     return DeclarationComparison(differences, is_complete)
 
 
 def _differences(ours: Declarations, theirs: Declarations) -> dict[str, str]:
-    here, there = ({found.name: found for found in side.settings} for side in (ours, theirs))
+    here = {declaration.name: declaration for declaration in ours.settings}
+    there = {declaration.name: declaration for declaration in theirs.settings}
     names = sorted(name for name in here.keys() | there.keys() if here.get(name) != there.get(name))
     # List settings that both nodes declare first, because visitors get different values for them.
     names.sort(key=lambda name: name not in here or name not in there)

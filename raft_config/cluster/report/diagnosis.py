@@ -45,7 +45,7 @@ SKEW_SECONDS = 1.0
 
 WORST_FIRST = (Level.ERROR, Level.WARNING, Level.UNKNOWN, Level.OK)
 
-_OF_ROLLOUTS: Final = {
+_ROLLOUT_FINDINGS: Final = {
     GuardOutcome.FAILS: findings.ROLLOUT_NOT_TAKEN_BACK,
     GuardOutcome.HELD: findings.ROLLOUT_SEEMS_HARMFUL,
     GuardOutcome.DOUBTS: findings.ROLLOUT_SEEMS_HARMFUL,
@@ -62,33 +62,35 @@ def diagnose(observed: Observation, probes: Probes | None = None) -> list[Findin
         return [older_copy(observed, observed.own)]
     if observed.is_between_engines and not observed.own.write_fault:
         return _during_move(observed, probes)
-    for seen in observed.others:
-        if seen.facts and _was_removed_by(seen.facts, observed.own):
+    for peer in observed.others:
+        if peer.facts and _was_removed_by(peer.facts, observed.own):
             names = {
-                "leader": seen.node_id,
+                "leader": peer.node_id,
                 "node": observed.own.node_id,
-                "url": seen.member.address,
+                "url": peer.member.address,
             }
-            behind = [found for found in _freshness(observed) if found.code == findings.BEHIND.code]
+            freshness = _freshness(observed)
+            behind = [finding for finding in freshness if finding.code == findings.BEHIND.code]
             return [findings.REMOVED("node", **names), *behind]
-    found = _before_founding(observed, probes) or _of_cluster(observed, probes)
-    return with_mistake_first(observed, found)
+    results = _before_founding(observed, probes) or _diagnose_cluster(observed, probes)
+    return with_mistake_first(observed, results)
 
 
-def _of_cluster(observed: Observation, probes: Probes) -> list[Finding]:
-    found = [*_this_node(observed, probes), *_clocks(observed), *_outsiders(observed)]
-    found += _differences(observed)
-    for seen in observed.nodes:
-        found += check_member(observed, seen, probes)
-    found += _freshness(observed)  # last, because the others name the cause
-    found.sort(key=lambda finding: WORST_FIRST.index(finding.level))
+def _diagnose_cluster(observed: Observation, probes: Probes) -> list[Finding]:
+    results = [*_this_node(observed, probes), *_clocks(observed), *_outsiders(observed)]
+    results += _differences(observed)
+    for member in observed.nodes:
+        results += check_member(observed, member, probes)
+    results += _freshness(observed)  # last, because the others name the cause
+    results.sort(key=lambda finding: WORST_FIRST.index(finding.level))
     summary = check_availability(observed, probes)
     if observed.is_alone and summary.level is Level.OK:
         # "This site runs alone" would hide that visitors of the other nodes get other values.
-        split = [finding for finding in found if finding.code == findings.OTHER_CLUSTER.code]
+        split = [finding for finding in results if finding.code == findings.OTHER_CLUSTER.code]
         if split:
-            summary = found.pop(found.index(split[0]))
-    return [summary, *found]
+            summary = split[0]
+            results.remove(summary)
+    return [summary, *results]
 
 
 def _before_founding(observed: Observation, probes: Probes) -> list[Finding]:
@@ -98,34 +100,37 @@ def _before_founding(observed: Observation, probes: Probes) -> list[Finding]:
     node's own cluster.
     """
     own = observed.own
-    peers = [peer for peer in observed.peers if peer[0] in observed.config.peers]
-    founded = [answer.facts for *_, answer in peers if answer.facts and answer.facts.has_cluster]
     if own.term or own.write_fault or not observed.voters:
         return []
+    peers = [peer for peer in observed.peers if peer.node_id in observed.config.peers]
+    answered = [peer.answer.facts for peer in peers if peer.answer.facts]
+    founded = [facts for facts in answered if facts.has_cluster]
     if any(facts.generation == own.generation for facts in founded):
         return []
-    unknown = [peer for peer in peers if peer[2].facts is None]
-    refusing = [node_id for node_id, _, answer in unknown if answer.refuses]
+    unknown = [peer for peer in peers if peer.answer.facts is None]
+    refusing = [peer.node_id for peer in unknown if peer.answer.refuses]
     in_use = {facts.generation: facts for facts in founded if facts.is_in_use}
     if len(in_use) > 1:
         clusters = [other_cluster(observed, *peer) for peer in other_clusters(observed)]
         summary = replace(clusters[0], remedy=_(findings.OTHER_CLUSTER.remedy), stops_changes=True)
     elif in_use or (founded and not unknown):
-        member = next(iter(in_use.values()), founded[0])
+        candidates = list(in_use.values()) or founded
+        member = candidates[0]
         summary = not_a_member(observed, replace(probes, join=member))
     elif unknown:
+        nodes = ", ".join(peer.node_id for peer in unknown)
         summary = findings.WAITS_FOR_PEERS(
             "node",
             remedy=findings.SEE_THE_REFUSAL if refusing else "",
-            nodes=", ".join(peer[0] for peer in unknown),
-            refusing=next(iter(refusing), ""),
+            nodes=nodes,
+            refusing=refusing[0] if refusing else "",
         )
     else:
         return []
-    unknown.sort(key=lambda peer: not peer[2].refuses)
-    found = [no_answer(observed, *peer) for peer in unknown]
-    found += [*_own_url(observed, probes), *check_condition(observed, own, probes)]
-    return [summary, *sorted(found, key=lambda finding: WORST_FIRST.index(finding.level))]
+    unknown.sort(key=lambda peer: not peer.answer.refuses)  # refusals first
+    results = [no_answer(observed, *peer) for peer in unknown]
+    results += [*_own_url(observed, probes), *check_condition(observed, own, probes)]
+    return [summary, *sorted(results, key=lambda finding: WORST_FIRST.index(finding.level))]
 
 
 def _outsiders(observed: Observation) -> Iterator[Finding]:
@@ -141,7 +146,8 @@ def _outsiders(observed: Observation) -> Iterator[Finding]:
 
 
 def _differences(observed: Observation) -> Iterator[Finding]:
-    own, others = observed.own, (member.facts for member in observed.others)
+    own = observed.own
+    others = [member.facts for member in observed.others]
     machines = compare_machines(own.generation, own.machine_digests, others)
     yield from (comparison.finding() for comparison in machines if comparison.differing)
     named = {node_id for comparison in machines for node_id in comparison.differing}
@@ -169,8 +175,8 @@ def _copy(observed: Observation) -> Finding:
 def _during_move(observed: Observation, probes: Probes) -> list[Finding]:
     """During a move between engines the nodes disagree anyway, so report only silent ones."""
     silent = [member for member in observed.others if member.facts is None]
-    found = [finding for member in silent for finding in check_member(observed, member, probes)]
-    return [findings.MOVE_UNFINISHED("node", node=observed.own.node_id), *found]
+    results = [finding for member in silent for finding in check_member(observed, member, probes)]
+    return [findings.MOVE_UNFINISHED("node", node=observed.own.node_id), *results]
 
 
 def _was_removed_by(leader: Facts, own: Facts) -> bool:
@@ -198,7 +204,7 @@ def _this_node(observed: Observation, probes: Probes) -> Iterator[Finding]:
         yield from check_condition(observed, observed.own, probes)
     yield from _schedule(observed)
     for progress in observed.rollouts:
-        kind = _OF_ROLLOUTS.get(progress.verdict.outcome, findings.ROLLOUT_WAITS)
+        kind = _ROLLOUT_FINDINGS.get(progress.verdict.outcome, findings.ROLLOUT_WAITS)
         if problem := progress.waiting_for:
             yield kind("roll-out", name=progress.name, node=here.node_id, problem=problem)
 
@@ -208,9 +214,9 @@ def _freshness(observed: Observation) -> Iterator[Finding]:
 
     A node that has never caught up gets findings about joining instead.
     """
-    found = observed.freshness
-    since = local_time(found.since or observed.here.contact_at)
-    has_stopped = not {Reason.NOT_FOLLOWING, Reason.NO_MEMBER}.isdisjoint(found.reasons)
+    freshness = observed.freshness
+    since = local_time(freshness.since or observed.here.contact_at)
+    has_stopped = Reason.NOT_FOLLOWING in freshness.reasons or Reason.NO_MEMBER in freshness.reasons
     if has_stopped and observed.own.last_applied:
         yield findings.BEHIND("node", since=since)
     elif observed.is_out_of_contact:  # the survey detects this slightly before the node's row does
@@ -246,12 +252,16 @@ def _schedule(observed: Observation) -> Iterator[Finding]:
     if here.next_change_in_seconds is None:
         return
     overdue = -here.next_change_in_seconds
-    if overdue > (OVERDUE_SECONDS if here.is_driven or is_web_driven else 0):
+    grace_seconds = OVERDUE_SECONDS if here.is_driven or is_web_driven else 0
+    if overdue > grace_seconds:
         # A driver that has just died still counts as running.
         is_ticking = here.is_driven and (here.driver_age_seconds or 0.0) < OVERDUE_SECONDS
-        remedy = "" if is_ticking or observed.own.write_fault else findings.OVERDUE_WITHOUT_DRIVER
-        if remedy and is_web_driven:
+        if is_ticking or observed.own.write_fault:
+            remedy = ""
+        elif is_web_driven:
             remedy = findings.OVERDUE_WITHOUT_SITE
+        else:
+            remedy = findings.OVERDUE_WITHOUT_DRIVER
         node_id = here.node_id
         yield findings.CHANGE_OVERDUE("schedule", remedy=remedy, node=node_id, seconds=overdue)
     elif observed.is_alone and not (here.is_driven or is_web_driven):
@@ -263,9 +273,8 @@ def _clocks(observed: Observation) -> Iterator[Finding]:
 
     If all other clocks differ from this node's in the same direction, report this node's instead.
     """
-    others = [
-        member for member in observed.others if member.facts is not None and member.node_id != ETCD
-    ]
+    answering = [member for member in observed.others if member.facts is not None]
+    others = [member for member in answering if member.node_id != ETCD]
     offsets = [member.offset_seconds or 0.0 for member in others]
     if len(offsets) > 1 and (min(offsets) > SKEW_SECONDS or max(offsets) < -SKEW_SECONDS):
         yield _clock(observed, observed.own.node_id, -sum(offsets) / len(offsets), 0.0)

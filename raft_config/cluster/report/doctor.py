@@ -8,10 +8,10 @@ findings.
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
-from typing import Final
+from typing import Any, Final
 
 from django.core.checks import WARNING, run_checks
 from django.db import Error as DatabaseFailure
@@ -25,7 +25,7 @@ from ...node.etcd.node import EtcdNode
 from ...node.etcd.status import endpoints_of
 from ...node.node import Node
 from ...node.runtime import CANNOT_TAKE_PART
-from ...schema import DecryptionError, SchemaError
+from ...schema import DecryptionError, SchemaError, Setting
 from ...schema.encryption import key_ids
 from ...storage.summary import NodeSummary
 from ...storage.write_faults import require_readable
@@ -48,7 +48,7 @@ from .survey import members_and_peers, ping, query_facts, query_others
 STUCK_SECONDS = 3.0
 CERTIFICATE_WARNING_SECONDS = 14 * 24 * 3600
 
-_SAID_BY_CHECKS: Final = {
+_REPEATED_BY_CHECK: Final = {
     findings.VALUES_LEFT_BEHIND.code: "raft_config.W056",
     findings.OTHER_NODE_ID.code: "raft_config.E018",
 }
@@ -70,8 +70,8 @@ def _examine(node: Node) -> list[Finding]:
     if not (node.config.may_have_peers or isinstance(node, EtcdNode) or node.storage.load()):
         # `node.state` would store this state and elect the node
         unused = NodeSummary(node.first_state())
-        found = diagnose(combine(node, {}, summary=unused), Probes(is_own_url_known=True))
-        return _with_project(node, found, DeclarationComparison({}, is_complete=True))
+        results = diagnose(combine(node, {}, summary=unused), Probes(is_own_url_known=True))
+        return _with_project(node, results, DeclarationComparison({}, is_complete=True))
     with suppress(*CANNOT_TAKE_PART):  # reported as a finding
         node.lead_if_alone()
     node.wake_and_wait()
@@ -79,33 +79,36 @@ def _examine(node: Node) -> list[Finding]:
     if observed.own.is_rolled_back:
         return diagnose(observed)
     observed = with_lagging(node, observed, STUCK_SECONDS)
-    found = [*diagnose(observed, _probe(node, observed)), *_check_certificates(node, observed)]
-    found = _with_project(node, found, compare_declarations(node, observed))
-    return [*found, *_check_etcd(node)] if isinstance(node, EtcdNode) else found
+    results = [*diagnose(observed, _probe(node, observed)), *_check_certificates(node, observed)]
+    results = _with_project(node, results, compare_declarations(node, observed))
+    if isinstance(node, EtcdNode):
+        results.extend(_check_etcd(node))
+    return results
 
 
 def _with_project(
-    node: Node, found: list[Finding], declarations: DeclarationComparison
+    node: Node, results: list[Finding], declarations: DeclarationComparison
 ) -> list[Finding]:
     """Add the findings about the project's settings to those about the cluster."""
-    repeated = _SAID_BY_CHECKS.get(found[0].code)
+    repeated = _REPEATED_BY_CHECK.get(results[0].code)
     checks = (finding for finding in _check_project(node) if finding.code != repeated)
-    values = *declarations.findings(), *_check_values(declarations)
-    return [*found, *checks, *values, *check_notifications(node)]
+    values = [*declarations.findings(), *_check_values(declarations)]
+    return [*results, *checks, *values, *check_notifications(node)]
 
 
 def _check_project(node: Node) -> Iterator[Finding]:
     """The system checks: RAFT_CONFIG, declarations, the database's durability, the queue."""
-    found = run_checks(tags=["raft_config"], databases=[node.config.database])
+    messages = run_checks(tags=["raft_config"], databases=[node.config.database])
     # `_check_values` reports unreadable values, with a remedy that considers the other nodes.
-    found = [message for message in found if message.id != "raft_config.W059"]
-    messages = [message for message in found if not message.is_silenced()]
+    messages = [message for message in messages if message.id != "raft_config.W059"]
+    messages = [message for message in messages if not message.is_silenced()]
     for message in messages:
         level = Level.WARNING if message.level >= WARNING else Level.OK
         if message.is_serious():
             level = Level.ERROR
         text = as_sentence(str(message.msg))
-        yield Finding(str(message.id), level, str(message.id), text, str(message.hint or ""))
+        code = str(message.id)
+        yield Finding(code, level, subject=code, text=text, remedy=str(message.hint or ""))
     if not messages:
         yield findings.SETTINGS_VALID("settings")
 
@@ -119,20 +122,31 @@ def _check_values(declarations: DeclarationComparison) -> Iterator[Finding]:
         loaded = latest()
     except ConfigurationError:  # the system checks report it
         return
-    if (failure := loaded.refresher.problem) is not None:
+    failure = loaded.refresher.problem
+    if failure is not None:
         yield findings.VALUES_NOT_LOADED("node", problem=str(failure).partition("\n")[0])
     for name, error in loaded.unreadable.items():
         if not isinstance(error, DecryptionError):
-            remedy, problem = declarations.remedy_for_unreadable(name), localized_message(error)
+            remedy = declarations.remedy_for_unreadable(name)
+            problem = localized_message(error)
             yield findings.UNREADABLE_VALUE(name, remedy=remedy, name=name, problem=problem)
-    with_rules = {name: rules for name in loaded.declared if (rules := loaded.conditions_of(name))}
+    with_rules = {}
+    for name in loaded.declared:
+        if rules := loaded.conditions_of(name):
+            with_rules[name] = rules
     for name, sentences in missing_names(with_rules).items():
         yield findings.MISSING_NAMES(name, name=name, problem=" ".join(sentences))
-    for planned in history.scheduled():
-        for name, text in planned.values.items():
+    yield from _check_scheduled_values(loaded.declared, declarations)
+
+
+def _check_scheduled_values(
+    declared: Mapping[str, Setting[Any]], declarations: DeclarationComparison
+) -> Iterator[Finding]:
+    for change in history.scheduled():
+        for name, text in change.values.items():
             try:
-                if text is not None and name in loaded.declared:
-                    loaded.declared[name].decode(text)
+                if text is not None and name in declared:
+                    declared[name].decode(text)
             except DecryptionError:  # noqa: PERF203 - each one is reported
                 continue
             except SchemaError as error:
@@ -141,7 +155,7 @@ def _check_values(declarations: DeclarationComparison) -> Iterator[Finding]:
                     remedy=declarations.remedy_for_unreadable(name),
                     problem=localized_message(error),
                     name=name,
-                    id=planned.schedule_id,
+                    id=change.schedule_id,
                 )
 
 
@@ -150,7 +164,8 @@ def _check_certificates(node: Node, observed: Observation) -> Iterator[Finding]:
     if isinstance(node, EtcdNode) or not isinstance(node.transport, HttpTransport):
         return
     for member in observed.nodes:
-        node_id, url = member.node_id, node.address_of(member.node_id)
+        node_id = member.node_id
+        url = node.address_of(node_id)
         if member.facts is None or not url.lower().startswith("https:"):
             continue
         with suppress(RaftConfigError):  # other findings report an unreachable member
@@ -172,8 +187,8 @@ def _probe(node: Node, observed: Observation) -> Probes:
         if member.facts
     }
     with ThreadPoolExecutor(max(1, len(addresses)), "raft-doctor") as pool:
-        found = pool.map(lambda peer: (peer[0], _reverse_probe(node, *peer)), addresses.items())
-        reverse_probes = dict(found)
+        results = pool.map(lambda peer: _reverse_probe(node, peer, addresses[peer]), addresses)
+        reverse_probes = dict(zip(addresses, results, strict=True))
     return Probes(
         queue=queue,
         own_url=ping(node, node.config.node_id, node.config.url) if node.config.url else None,
@@ -186,29 +201,34 @@ def _probe(node: Node, observed: Observation) -> Probes:
 def _reverse_probe(node: Node, peer: str, address: str) -> ReverseProbe:
     try:
         seconds = 2 * node.config.rpc_timeout_seconds
-        found = read_reply(Probe, peer, node.transport.call(peer, address, "probe", {}, seconds))
+        probe = read_reply(Probe, peer, node.transport.call(peer, address, "probe", {}, seconds))
     except RaftConfigError:
         return ReverseProbe("", None)
-    return ReverseProbe(found.address, found.problem)
+    return ReverseProbe(probe.address, probe.problem)
 
 
 def _query_join_target(node: Node) -> Facts | RaftConfigError | None:
     url = node.config.join
     if not url:
-        answers = query_others(node, node.config.peers)
-        members = [
-            answer.facts for answer in answers.values() if answer.facts and answer.facts.members
-        ]
-        generation = node.state.configuration.generation
-        refusals = (answer.error for answer in answers.values())
-        refusal = next(
-            (refusal for refusal in refusals if isinstance(refusal, PeerRejectedError)), None
-        )
-        return next((facts for facts in members if facts.generation == generation), refusal)
+        return _query_peers_for_member(node)
     try:
         return query_facts(node, node.transport.identify(url), url)
     except RaftConfigError as problem:
         return problem
+
+
+def _query_peers_for_member(node: Node) -> Facts | PeerRejectedError | None:
+    """Return the facts of a peer in this node's cluster, or else the first refusal, if any."""
+    answers = query_others(node, node.config.peers)
+    generation = node.state.configuration.generation
+    for answer in answers.values():
+        facts = answer.facts
+        if facts and facts.members and facts.generation == generation:
+            return facts
+    for answer in answers.values():
+        if isinstance(answer.error, PeerRejectedError):
+            return answer.error
+    return None
 
 
 def _query_etcd(node: EtcdNode) -> RaftConfigError | None:
@@ -225,7 +245,9 @@ def _check_etcd(node: EtcdNode) -> Iterator[Finding]:
         kind = findings.ETCD_ENDPOINT_FAILS if problem else findings.ETCD_ENDPOINT
         yield kind(url, url=url, state=state, problem=problem)
     try:
-        tail, keys, nodes = node.last_index(), node.keys_of_others(), node.roster.read().nodes
+        tail = node.last_index()
+        keys = node.keys_of_others()
+        nodes = node.roster.read().nodes
     except RaftConfigError as problem:
         yield findings.ETCD_LAG_UNKNOWN("lag", problem=localized_message(problem))
         return

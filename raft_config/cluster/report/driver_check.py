@@ -43,11 +43,12 @@ def inspect_queue(name: str) -> Queue | None:
                 waiting = channel.queue_declare(name, passive=True).message_count
             inspector = current_app.control.inspect(timeout=ANSWER_SECONDS, connection=connection)
             answers = inspector.active_queues() or {}
-            consumers = sorted(
-                worker
-                for worker, queues in answers.items()
-                if name in [queue["name"] for queue in queues]
-            )
+            consumers = []
+            for worker, queues in answers.items():
+                queue_names = [queue["name"] for queue in queues]
+                if name in queue_names:
+                    consumers.append(worker)
+            consumers.sort()
             if consumers and not waiting:
                 inspector = current_app.control.inspect(
                     destination=consumers, timeout=ANSWER_SECONDS, connection=connection
@@ -63,8 +64,13 @@ def _prefetched_ticks(name: str, reserved: Mapping[str, Any]) -> int:
 
     A busy worker takes several messages from the broker for each of its processes.
     """
-    tasks = [task for tasks in reserved.values() for task in tasks]
-    return sum((task.get("delivery_info") or {}).get("routing_key") == name for task in tasks)
+    count = 0
+    for tasks in reserved.values():
+        for task in tasks:
+            delivery_info = task.get("delivery_info") or {}
+            if delivery_info.get("routing_key") == name:
+                count += 1
+    return count
 
 
 def check_driver(here: ClusterStatus, queue: Queue | None) -> Iterator[Finding]:
@@ -73,7 +79,8 @@ def check_driver(here: ClusterStatus, queue: Queue | None) -> Iterator[Finding]:
     if here.is_driven:
         kind = findings.DRIVER_LATE if here.is_late else findings.DRIVER
     late = int(here.lateness_seconds * 1000)
-    consumers, waiting = (queue.consumers, queue.waiting) if queue else ((), 0)
+    consumers = queue.consumers if queue else ()
+    waiting = queue.waiting if queue else 0
     is_blocked = bool(consumers and waiting and not here.is_driven)
     has_busy_worker = is_blocked or (kind is findings.DRIVER_LATE and consumers)
     remedy = findings.TICKS_NEED_A_WORKER if has_busy_worker else ""

@@ -22,13 +22,6 @@ from ...writing.encryption_keys import lacks_key
 from ...writing.gate import approval_hash
 from . import status
 
-FROM_STATUS = (
-    *("node_id", "role", "term", "last_log_index", "commit_index", "last_applied", "values_hash"),
-    *("snapshot_index", "log_entries", "log_bytes", "snapshot_bytes", "may_lead", "drained"),
-    *("version", "is_driven", "is_late"),
-)
-"""The fields of `Facts` that are copied from `ClusterStatus`."""
-
 
 @dataclass(frozen=True, slots=True)
 class Facts:
@@ -112,7 +105,9 @@ class Facts:
     @property
     def is_blank(self) -> bool:
         """Whether it has nothing but the defaults, and no history."""
-        return self.values_hash == 0 if self.has_changes is None else not self.has_changes
+        if self.has_changes is None:
+            return self.values_hash == 0
+        return not self.has_changes
 
     @property
     def is_in_use(self) -> bool:
@@ -123,7 +118,9 @@ class Facts:
     def hashes(self) -> dict[int, int]:
         """The hash of the values, by the indexes at which it is known."""
         known = {self.checked_index: self.checked_hash}
-        return known if self.values_hash is None else {**known, self.last_applied: self.values_hash}
+        if self.values_hash is not None:
+            known[self.last_applied] = self.values_hash
+        return known
 
     def has_removed(self, node_id: str, generation: str) -> bool:
         """Whether this node leads that generation, and `node_id` is not among its members."""
@@ -153,7 +150,9 @@ class Facts:
 def describe(node: Node, here: status.ClusterStatus | None = None, *, trial: bool = False) -> Facts:
     """The facts of this node: its status, and what only other nodes need to know."""
     summary = node.summary()
-    facts = own_facts(node, summary, here or status.from_summary(node, summary), trial=trial)
+    if here is None:
+        here = status.from_summary(node, summary)
+    facts = own_facts(node, summary, here, trial=trial)
     tallies = Tallies(node.config.database).current(node.clock())
     return with_changes(node, replace(facts, tallies=tallies))
 
@@ -162,11 +161,11 @@ def with_changes(node: Node, facts: Facts) -> Facts:
     """Add `has_changes` and `left_behind`, which say where the settings are."""
     if has_stored_changes(node):
         return replace(facts, has_changes=True)
-    found = left_behind(node.config.database)
+    former = left_behind(node.config.database)
     is_founding = node.config.peers and not (facts.has_cluster and len(facts.members) > 1)
-    if found is LeftBehind.UNKNOWN and not is_founding:
-        found = LeftBehind.NOTHING  # only the founding of a cluster waits for the former database
-    return replace(facts, has_changes=False, left_behind=found.value)
+    if former is LeftBehind.UNKNOWN and not is_founding:
+        former = LeftBehind.NOTHING  # only the founding of a cluster waits for the former database
+    return replace(facts, has_changes=False, left_behind=former.value)
 
 
 def left_behind_by(nodes: Sequence[Facts]) -> list[Facts]:
@@ -183,8 +182,28 @@ def own_facts(
     state = summary.state
     signer = signer_for(node.config)
     configuration = state.configuration
-    return Facts(
-        **{name: getattr(here, name) for name in FROM_STATUS},
+    is_newcomer = not configuration.members and not state.last_log_index
+    incarnations = tuple(member.incarnation for member in configuration.members)
+    up: tuple[str, ...] = ()
+    if state.is_leader:
+        up = tuple(member.node_id for member in here.members if member.is_up)
+    facts = Facts(
+        node_id=here.node_id,
+        role=here.role,
+        term=here.term,
+        last_log_index=here.last_log_index,
+        commit_index=here.commit_index,
+        last_applied=here.last_applied,
+        values_hash=here.values_hash,
+        snapshot_index=here.snapshot_index,
+        log_entries=here.log_entries,
+        log_bytes=here.log_bytes,
+        snapshot_bytes=here.snapshot_bytes,
+        may_lead=here.may_lead,
+        drained=here.drained,
+        version=here.version,
+        is_driven=here.is_driven,
+        is_late=here.is_late,
         incarnation=state.incarnation,
         generation=configuration.generation,
         leader_id=here.leader_id or "",
@@ -192,7 +211,7 @@ def own_facts(
         checked_index=summary.checked_index,
         checked_hash=summary.checked_hash,
         late_ms=int(here.lateness_seconds * 1000),
-        is_newcomer=not configuration.members and not state.last_log_index,
+        is_newcomer=is_newcomer,
         halted_by=here.halted_by[:500],
         machine_digests=stored_digests(node.config.database, state.node_id),
         is_rolled_back=summary.is_rolled_back,
@@ -205,12 +224,14 @@ def own_facts(
         lacks_key=lacks_key(scheduled=True),
         peers=tuple(node.config.peers),
         members=tuple(configuration.by_id),
-        member_incarnations=tuple(member.incarnation for member in configuration.members),
-        write_fault=fault.value if (fault := node.storage.write_fault(trial=trial)) else "",
-        up=tuple(member.node_id for member in here.members if member.is_up)
-        if state.is_leader
-        else (),
+        member_incarnations=incarnations,
+        up=up,
     )
+    # After the clock was read: a trial write may have to wait for a lock.
+    fault = node.storage.write_fault(trial=trial)
+    if fault:
+        return replace(facts, write_fault=fault.value)
+    return facts
 
 
 def has_stored_changes(node: Node) -> bool:
@@ -221,27 +242,27 @@ def has_stored_changes(node: Node) -> bool:
     return bool(has_commands) or has_changes(alias)
 
 
-def survivors(configuration: Configuration, found: Iterable[Facts]) -> list[Facts]:
+def survivors(configuration: Configuration, nodes: Iterable[Facts]) -> list[Facts]:
     """Return the members that still have their own database, most complete log first.
 
     An older copy of a database may have forgotten votes, so it cannot vote. It is included anyway,
     because its log still counts: the first log in the result has every committed entry that any of
     the others has (Raft §5.4.1).
     """
-    own = [facts for facts in found if has_known_database(configuration, facts)]
-    own.sort(key=lambda facts: facts.node_id)
-    return sorted(own, key=lambda facts: (facts.log, not facts.is_rolled_back), reverse=True)
+    members = [facts for facts in nodes if has_known_database(configuration, facts)]
+    members.sort(key=lambda facts: facts.node_id)
+    return sorted(members, key=lambda facts: (facts.log, not facts.is_rolled_back), reverse=True)
 
 
-def has_known_database(configuration: Configuration, found: Facts) -> bool:
+def has_known_database(configuration: Configuration, facts: Facts) -> bool:
     """Whether the node's database is the one that the members know.
 
     Only then does its data count in the cluster. A wiped database does not, nor does that of
     another cluster.
     """
-    member = configuration.by_id.get(found.node_id)
+    member = configuration.by_id.get(facts.node_id)
     return (
         member is not None
-        and found.generation == configuration.generation
-        and member.incarnation in ("", found.incarnation)
+        and facts.generation == configuration.generation
+        and member.incarnation in ("", facts.incarnation)
     )

@@ -70,13 +70,13 @@ class FindingType:
         remedy = remedy or self.remedy
         plain = facts | {"problem": ""} if self.is_problem_a_detail else facts
         return Finding(
-            self.code,
-            self.level,
-            subject,
-            as_sentence(_(self.text) % facts),
-            _(remedy) % facts if remedy else "",
-            self.stops_changes,
-            as_sentence(_(self.text) % plain),
+            code=self.code,
+            level=self.level,
+            subject=subject,
+            text=as_sentence(_(self.text) % facts),
+            remedy=_(remedy) % facts if remedy else "",
+            stops_changes=self.stops_changes,
+            plain_text=as_sentence(_(self.text) % plain),
         )
 
 

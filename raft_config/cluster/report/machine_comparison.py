@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
-from itertools import chain
 
 from ...storage.machines.digests import StateDigest
 from . import findings
@@ -48,27 +47,34 @@ def compare_machines(
     generation: str, own: Iterable[StateDigest], others: Iterable[Facts | None]
 ) -> list[Comparison]:
     """Return one comparison per comparable state machine, preferring one that differs."""
-    digests: dict[tuple[str, int], dict[str, str]] = {}
-    theirs = (facts.machine_digests for facts in others if facts and facts.generation == generation)
+    digests: list[StateDigest] = []
+    for facts in others:
+        if facts and facts.generation == generation:
+            digests.extend(facts.machine_digests)
     # This node's digests come last, to override the older ones that it has announced in etcd.
-    for digest in chain(*theirs, own):
-        digests.setdefault((digest.machine, digest.index), {})[digest.node_id] = digest.digest
-    found = [
-        Comparison(machine, index, groups_of(by_node))
-        for (machine, index), by_node in digests.items()
-        if len(by_node) > 1
-    ]
-    found.sort(
-        key=lambda comparison: (
-            bool(comparison.differing),
-            sum(map(len, comparison.groups)),
-            comparison.index,
-        )
-    )
-    return [*{comparison.machine: comparison for comparison in found}.values()]
+    digests.extend(own)
+
+    by_machine_and_index: dict[tuple[str, int], dict[str, str]] = {}
+    for digest in digests:
+        by_node = by_machine_and_index.setdefault((digest.machine, digest.index), {})
+        by_node[digest.node_id] = digest.digest
+
+    comparisons = []
+    for (machine, index), by_node in by_machine_and_index.items():
+        if len(by_node) > 1:
+            comparisons.append(Comparison(machine, index, group_by_digest(by_node)))
+    # The most relevant comparison of each machine comes last, and so replaces the others.
+    comparisons.sort(key=_relevance)
+    by_machine = {comparison.machine: comparison for comparison in comparisons}
+    return list(by_machine.values())
 
 
-def groups_of(by_node: Mapping[str, object]) -> list[list[str]]:
+def _relevance(comparison: Comparison) -> tuple[bool, int, int]:
+    node_count = sum(len(group) for group in comparison.groups)
+    return bool(comparison.differing), node_count, comparison.index
+
+
+def group_by_digest(by_node: Mapping[str, object]) -> list[list[str]]:
     groups: dict[object, list[str]] = {}
     for node_id, digest in sorted(by_node.items()):
         groups.setdefault(digest, []).append(node_id)

@@ -24,7 +24,7 @@ WRONG_ENTRIES: Final = "(wrong entry)"
 """The metric's label for invalid entries of NOTIFY, which may have no name."""
 
 
-def check_notifications(node: Node) -> Iterator[Finding]:
+def check_notifications(node: Node) -> Iterator[Finding]:  # noqa: C901 - one branch per finding
     for problem in wrong_targets():
         yield findings.NOTIFY_WRONG("notifications", problem=problem)
     if not node.config.notify or node.storage.load() is None:
@@ -44,15 +44,20 @@ def check_notifications(node: Node) -> Iterator[Finding]:
             return
         known = positions(node)
         for target in node.config.notify:
-            name, position = target.name, known.get(target.name)
-            if position and position.refused:
+            name = target.name
+            position = known.get(name)
+            if position is None:
+                continue
+            if position.refused:
                 yield findings.NOTIFY_REFUSED(name, target=name, problem=position.refused)
-            if position is None or not (page := next_entries(position.index)):
+            page = next_entries(position.index)
+            if not page:
                 continue
             if position.is_gone:
                 yield findings.NOTIFY_GONE(name, target=name, problem=position.problem)
             elif position.failures > MOST_FAILURES:
-                failures, problem = position.failures, position.problem or _("being tried again")
+                failures = position.failures
+                problem = position.problem or _("being tried again")
                 yield findings.NOTIFY_FAILS(name, target=name, failures=failures, problem=problem)
             elif first := next(messages(target, position.index, page[-1]), None):
                 seconds = time.time() - first.note.changed_at

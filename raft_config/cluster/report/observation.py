@@ -11,6 +11,7 @@ import time
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
+from typing import NamedTuple
 
 from django.db import DEFAULT_DB_ALIAS
 
@@ -24,7 +25,7 @@ from ...rollouts.progress import RolloutStatus, under_way
 from ...storage.summary import NodeSummary
 from . import status
 from .facts import Facts, has_known_database, own_facts, survivors, with_changes
-from .machine_comparison import Comparison, groups_of
+from .machine_comparison import Comparison, group_by_digest
 from .status import ClusterStatus, MemberStatus
 from .survey import PAGE_SECONDS, PeerAnswer, begin_survey, collect
 
@@ -57,6 +58,12 @@ class MemberOverview(PeerAnswer):
         return self.member.lag_entries
 
 
+class QueriedPeer(NamedTuple):
+    node_id: str
+    url: str
+    answer: PeerAnswer
+
+
 @dataclass(frozen=True)
 class Observation:
     """All members at one moment. Findings, pages and `OperationPlan`s are based on this."""
@@ -85,20 +92,20 @@ class Observation:
     """The members that are up, but lack committed entries: see `with_lagging`."""
 
     @property
-    def peers(self) -> list[tuple[str, str, PeerAnswer]]:
-        """The id, URL and answer of each other node that was queried, member or not."""
-        return [
-            *((peer.node_id, peer.member.address, peer) for peer in self.others),
-            *((name, self.config.peers[name], peer) for name, peer in self.outsiders.items()),
-        ]
+    def peers(self) -> list[QueriedPeer]:
+        """Each other node that was queried, member or not."""
+        peers = [QueriedPeer(peer.node_id, peer.member.address, peer) for peer in self.others]
+        for node_id, answer in self.outsiders.items():
+            peers.append(QueriedPeer(node_id, self.config.peers[node_id], answer))
+        return peers
 
     @property
     def others(self) -> tuple[MemberOverview, ...]:
-        return tuple(seen for seen in self.nodes if not seen.member.is_self)
+        return tuple(node for node in self.nodes if not node.member.is_self)
 
     @property
     def voters(self) -> tuple[MemberOverview, ...]:
-        return tuple(seen for seen in self.nodes if seen.member.is_voter)
+        return tuple(node for node in self.nodes if node.member.is_voter)
 
     @property
     def up_voters(self) -> int:
@@ -134,20 +141,22 @@ class Observation:
     def is_between_engines(self) -> bool:
         """Whether this node's tables do not match its ENGINE, or members have moved to etcd."""
         voters = self.configuration.voters
-        if voters and (voters == {ETCD}) != (self.config.engine == ETCD):
+        tables_follow_etcd = voters == {ETCD}
+        engine_is_etcd = self.config.engine == ETCD
+        if voters and tables_follow_etcd != engine_is_etcd:
             return True
         # A move starts a new term. An etcd follower with an earlier term has not moved back yet.
-        terms = [
-            member.facts.term for member in self.others if member.facts and member.follows_etcd
-        ]
+        followers = [member for member in self.others if member.follows_etcd]
+        terms = [member.facts.term for member in followers if member.facts]
         return bool(terms) and (self.here.is_sealed or max(terms) > self.own.term)
 
     @property
     def leader(self) -> Facts | None:
         """The facts of the leader, if it answers."""
-        return next(
-            (member.facts for member in self.nodes if member.node_id == self.leader_id), None
-        )
+        for member in self.nodes:
+            if member.node_id == self.leader_id:
+                return member.facts
+        return None
 
     @property
     def survivors(self) -> list[Facts]:
@@ -183,18 +192,18 @@ def combine(
         own = with_changes(node, own)
     namesake = answers.get(here.node_id, NO_ANSWER).facts
     answers = {**answers, here.node_id: PeerAnswer(own, offset_seconds=0.0)}
-    found = observe(node.config, here, answers, summary.state.configuration)
-    found = replace(found, namesake=namesake)
+    observed = observe(node.config, here, answers, summary.state.configuration)
+    observed = replace(observed, namesake=namesake)
     if node.config.peers and own.is_blank:
-        known = {*node.config.peers, *own.members, *found.configuration.removed}
+        known = {*node.config.peers, *own.members, *observed.configuration.removed}
         strangers = (node_id for node_id in node.journal.strangers() if node_id not in known)
-        found = replace(found, strangers=tuple(strangers))
+        observed = replace(observed, strangers=tuple(strangers))
     with suppress(ConfigurationError):  # invalid declarations; the system checks report them
-        if not found.is_alone:  # a single node cannot miss a change
-            found = replace(found, freshness=freshness())
+        if not observed.is_alone:  # a single node cannot miss a change
+            observed = replace(observed, freshness=freshness())
         if with_rollouts:
-            found = replace(found, rollouts=tuple(under_way()))
-    return found
+            observed = replace(observed, rollouts=tuple(under_way()))
+    return observed
 
 
 def with_lagging(node: Node, observed: Observation, seconds: float = 0.0) -> Observation:
@@ -206,10 +215,13 @@ def with_lagging(node: Node, observed: Observation, seconds: float = 0.0) -> Obs
     if observed.leader is None or observed.leader_id == ETCD:
         return observed
     committed = observed.leader.commit_index
-    up = [member.facts for member in observed.nodes if member.is_up and member.facts]
-    lagging = {
-        facts.node_id for facts in up if facts.last_log_index < committed and not facts.halted_by
-    }
+    lagging = set()
+    for member in observed.nodes:
+        facts = member.facts
+        if not member.is_up or facts is None or facts.halted_by:
+            continue
+        if facts.last_log_index < committed:
+            lagging.add(facts.node_id)
     deadline = time.monotonic() + seconds
     while lagging:
         time.sleep(seconds / 10)
@@ -223,11 +235,11 @@ def _members_with_entry(node: Node, node_ids: Iterable[str], index: int) -> set[
     urls = {node_id: node.address_of(node_id) for node_id in node_ids}
     answers = collect(begin_survey(node, PAGE_SECONDS, urls), PAGE_SECONDS)
     described = [answer.facts for answer in answers.values() if answer.facts]
-    found = {facts.node_id for facts in described if facts.last_log_index >= index}
+    caught_up = {facts.node_id for facts in described if facts.last_log_index >= index}
     own = node.state
     if own.lag is None or own.last_log_index >= index:  # a heartbeat would have shown a lag
-        found.add(own.node_id)
-    return found
+        caught_up.add(own.node_id)
+    return caught_up
 
 
 def observe(
@@ -253,8 +265,10 @@ def observe(
     }
     leader_id = _leader(here, facts, counting)
     leader = facts.get(leader_id or "")
-    heard = answers.get(leader_id or "", NO_ANSWER) if here.hears_leader else NO_ANSWER
-    is_leader_slow = heard.is_silent
+    leader_answer = NO_ANSWER
+    if here.hears_leader:
+        leader_answer = answers.get(leader_id or "", NO_ANSWER)
+    is_leader_slow = leader_answer.is_silent
     up = _up(here, leader, facts, counting)
     # A node with a write fault may answer heartbeats, but cannot store changes.
     up -= {node_id for node_id, report in facts.items() if report.write_fault}
@@ -263,7 +277,7 @@ def observe(
     last_index = max([here.commit_index, *(report.commit_index for report in counting.values())])
     # A node that answers has stored what it was sent, even if it cannot store more.
     has_majority = configuration.is_majority(up | counting.keys())
-    is_led = heard.is_silent or heard.refuses
+    is_led = leader_answer.is_silent or leader_answer.refuses
     is_out_of_contact = bool(configuration.voters) and not (has_majority or is_led)
     ours = {
         name: report
@@ -286,16 +300,15 @@ def observe(
                 disagrees=node_id in differing,
             )
         )
-    own = facts[here.node_id]
     return Observation(
-        config,
-        here,
-        own,
-        configuration,
-        tuple(nodes),
-        leader_id,
-        is_leader_slow,
-        is_out_of_contact,
+        config=config,
+        here=here,
+        own=facts[here.node_id],
+        configuration=configuration,
+        nodes=tuple(nodes),
+        leader_id=leader_id,
+        is_leader_slow=is_leader_slow,
+        is_out_of_contact=is_out_of_contact,
         outsiders=outsiders,
     )
 
@@ -313,7 +326,9 @@ def _leader(
     followed = facts.get(here.leader_id or "")
     if followed and followed.role != "leader" and not here.hears_leader:
         return None  # it has stepped down; without a driver, this node does not notice
-    return None if here.leader_id in facts.keys() - counting.keys() else here.leader_id
+    if here.leader_id in facts and here.leader_id not in counting:
+        return None
+    return here.leader_id
 
 
 def _up(
@@ -330,7 +345,8 @@ def _up(
         # The leader may still list a member that has just failed to answer the survey.
         up &= facts.keys()
     ahead = {node_id for node_id, report in facts.items() if report.is_ahead_of(leader)}
-    return up - ahead - (facts.keys() - counting.keys())
+    not_counting = facts.keys() - counting.keys()
+    return up - ahead - not_counting
 
 
 def _disagreeing(facts: Mapping[str, Facts]) -> set[str]:
@@ -339,5 +355,8 @@ def _disagreeing(facts: Mapping[str, Facts]) -> set[str]:
     for node_id, report in facts.items():
         for index, values_hash in report.hashes.items():
             by_index.setdefault(index, {})[node_id] = values_hash
-    compared = (Comparison("", index, groups_of(hashes)) for index, hashes in by_index.items())
-    return {node_id for comparison in compared for node_id in comparison.differing}
+    differing: set[str] = set()
+    for index, hashes in by_index.items():
+        comparison = Comparison(machine="", index=index, groups=group_by_digest(hashes))
+        differing.update(comparison.differing)
+    return differing

@@ -65,7 +65,10 @@ class ClusterOverview(Observation):
     @property
     def doubt(self) -> str:
         """The message that this node is or may be behind, and since when; otherwise ""."""
-        return next((finding.text for finding in self.findings if finding.code in DOUBTS), "")
+        for finding in self.findings:
+            if finding.code in DOUBTS:
+                return finding.text
+        return ""
 
     @property
     def can_change_members(self) -> bool:
@@ -82,7 +85,8 @@ def read(*, trial: bool = True, may_write: bool = True) -> ClusterOverview:
     """
     node = get_node()
     require_readable(node.config.database)
-    summary, answers = _summary_if_alone(node, may_write=may_write), {}
+    summary = _summary_if_alone(node, may_write=may_write)
+    answers = {}
     if summary is None:
         with suppress(*CANNOT_TAKE_PART):  # reported as a finding
             node.lead_if_alone()
@@ -112,11 +116,11 @@ def may_be_a_copy(node: Node, *, may_write: bool = True, trial: bool = True) -> 
 
 def overview_of(observed: Observation, *more: Finding) -> ClusterOverview:
     """Add the findings to an observation. This is a pure function."""
-    summary, *others = *diagnose(observed), *more
+    summary, *others = diagnose(observed)
+    others.extend(more)
     if observed.may_be_a_copy:  # its members are those of another site
-        return ClusterOverview(
-            **vars(replace(observed, nodes=(), leader_id=None)), summary=summary, findings=()
-        )
+        without_members = replace(observed, nodes=(), leader_id=None)
+        return ClusterOverview(**vars(without_members), summary=summary, findings=())
     explained = {finding.subject for finding in (summary, *others)}
     new = new_peers(observed.config, observed.configuration)
     missing = [node_id for node_id in new if observed.subject_of(node_id) not in explained]

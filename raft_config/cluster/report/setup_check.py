@@ -14,17 +14,16 @@ from .member_check import no_answer
 from .observation import Observation
 
 _CONSEQUENCES: Final = {
-    kind.code
-    for kind in (
-        *(findings.SINGLE_NODE, findings.WAITS_FOR_PEERS),
-        *(findings.NOT_A_MEMBER, findings.OTHER_CLUSTER),
-    )
+    findings.SINGLE_NODE.code,
+    findings.WAITS_FOR_PEERS.code,
+    findings.NOT_A_MEMBER.code,
+    findings.OTHER_CLUSTER.code,
 }
 """The findings that would be misleading until the setup mistake is corrected."""
 
 
-def with_mistake_first(observed: Observation, found: list[Finding]) -> list[Finding]:
-    """Replace the summary in `found` with the first setup mistake, if there is one."""
+def with_mistake_first(observed: Observation, results: list[Finding]) -> list[Finding]:
+    """Replace the summary in `results` with the first setup mistake, if there is one."""
     answered = {node_id: answer.facts for node_id, _, answer in observed.peers if answer.facts}
     mistakes = (
         *_other_node_ids(observed, answered),
@@ -33,14 +32,15 @@ def with_mistake_first(observed: Observation, found: list[Finding]) -> list[Find
         *_values_left_behind(observed, answered),
     )
     if not mistakes:
-        return found
-    if mistakes[0].code == findings.OTHER_NODE_ID.code and mistakes[0].subject == "node":
+        return results
+    mistake = mistakes[0]
+    if mistake.code == findings.OTHER_NODE_ID.code and mistake.subject == "node":
         # other findings would confuse this node with the owner of its database
-        return [mistakes[0]]
-    others = (
-        finding for finding in found if finding.code not in _CONSEQUENCES and finding != mistakes[0]
-    )
-    return [replace(mistakes[0], stops_changes=found[0].stops_changes), *others]
+        return [mistake]
+    summary = replace(mistake, stops_changes=results[0].stops_changes)
+    independent = [finding for finding in results if finding.code not in _CONSEQUENCES]
+    others = [finding for finding in independent if finding != mistake]
+    return [summary, *others]
 
 
 def _other_node_ids(observed: Observation, answered: dict[str, Facts]) -> Iterator[Finding]:

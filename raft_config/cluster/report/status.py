@@ -102,20 +102,23 @@ def read() -> ClusterStatus:
 def from_summary(node: Node, summary: NodeSummary) -> ClusterStatus:
     """Like `read`, for a caller that has the summary already."""
     state = summary.state
-    now, timeout = node.clock(), node.config.timing.election_timeout_seconds
+    now = node.clock()
+    timeout = node.config.timing.election_timeout_seconds
     silence = allowed_silence(state, node.config.timing, now)
-    heard_at = state.role.heard_at if isinstance(state.role, Follower) else None
-    heard_seconds = max(0.0, now - heard_at) if heard_at and state.leader_id else None
-    samples = [] if summary.driven_at is None else node.journal.rings.samples(now)
-    latest = [sample for sample in samples if sample.ticks][-LATEST_SAMPLES:]
-    # An idle node stores a sample only once a minute, so a late one could stay among the latest for
-    # a long time. Ignore late samples once they are old.
-    latest = [
-        sample for sample in latest if not sample.late_ticks or now - sample.at < DRIVER_SECONDS
-    ]
-    lateness_seconds = max((sample.lateness_seconds for sample in latest), default=0.0)
-    differing = summary.disagreement
-    next_change_at = summary.next_change_at
+    heard_seconds = None
+    if isinstance(state.role, Follower) and state.role.heard_at and state.leader_id:
+        heard_seconds = max(0.0, now - state.role.heard_at)
+    lateness_seconds = 0.0
+    if summary.driven_at is not None:
+        lateness_seconds = _driver_lateness(node, now)
+    members = tuple(
+        _member_status(member, state, now, silence) for member in state.configuration.members
+    )
+    # Ignore an alarm about a node that has since been removed: nothing would ever clear it.
+    disagreement = summary.disagreement if summary.disagreement in state.configuration.by_id else ""
+    next_change_in_seconds = None
+    if summary.next_change_at is not None:
+        next_change_in_seconds = summary.next_change_at - now
     return ClusterStatus(
         node_id=state.node_id,
         role=state.role.name,
@@ -127,9 +130,7 @@ def from_summary(node: Node, summary: NodeSummary) -> ClusterStatus:
         last_log_index=state.last_log_index,
         snapshot_index=state.snapshot_index,
         halted_by=summary.halted_by,
-        members=tuple(
-            _member_status(member, state, now, silence) for member in state.configuration.members
-        ),
+        members=members,
         may_lead=state.may_lead,
         drained=state.drained,
         version=state.version,
@@ -142,9 +143,8 @@ def from_summary(node: Node, summary: NodeSummary) -> ClusterStatus:
         driver_age_seconds=_driver_age(node, summary.driven_at, now),
         lateness_seconds=lateness_seconds,
         is_late=lateness_seconds > LATE_SHARE * timeout,
-        # Ignore an alarm about a node that has since been removed: nothing would ever clear it.
-        disagreement=differing if differing in state.configuration.by_id else "",
-        next_change_in_seconds=None if next_change_at is None else next_change_at - now,
+        disagreement=disagreement,
+        next_change_in_seconds=next_change_in_seconds,
         contact_at=contact_of(state, now) or summary.lost_contact_at,
         standing=node.copies.standing(state, may_query=False).value,
         is_sealed=summary.is_sealed,
@@ -168,13 +168,28 @@ def is_copy() -> bool:
     return get_node().copies.is_copy()
 
 
+def _driver_lateness(node: Node, now: float) -> float:
+    """Return the driver's maximum delay in its latest samples, in seconds."""
+    samples = [sample for sample in node.journal.rings.samples(now) if sample.ticks]
+    delays = []
+    for sample in samples[-LATEST_SAMPLES:]:
+        # An idle node stores a sample only once a minute, so a late one could stay among the latest
+        # for a long time. Ignore late samples once they are old.
+        is_recent = now - sample.at < DRIVER_SECONDS
+        if is_recent or not sample.late_ticks:
+            delays.append(sample.lateness_seconds)
+    return max(delays, default=0.0)
+
+
 def _driver_age(node: Node, driven_at: float | None, now: float) -> float | None:
     """Return the seconds since a driver was last seen, on this machine or in the database."""
     here = version_file_of(node.config).driver_age()
-    if here is not None and driven_at is not None and driven_at <= now - here:
+    if driven_at is None:
+        return here
+    if here is not None and driven_at <= now - here:
         return here  # the last sample came from this machine's driver, whose exact age is known
-    anywhere = None if driven_at is None else max(0.0, now - driven_at - IDLE_SECONDS)
-    return min((age for age in (here, anywhere) if age is not None), default=None)
+    anywhere = max(0.0, now - driven_at - IDLE_SECONDS)
+    return anywhere if here is None else min(here, anywhere)
 
 
 def _member_status(member: Member, state: NodeState, now: float, silence: float) -> MemberStatus:
@@ -182,7 +197,8 @@ def _member_status(member: Member, state: NodeState, now: float, silence: float)
     match_index = last_contact = None
     is_up: bool | None = None
     if is_self:
-        match_index, is_up = state.last_log_index, True
+        match_index = state.last_log_index
+        is_up = True
     elif isinstance(state.role, Leader) and member.node_id in state.role.progress:
         progress = state.role.progress[member.node_id]
         if progress.version != UNKNOWN_VERSION:  # before the first answer, match_index is a guess

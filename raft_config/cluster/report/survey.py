@@ -53,7 +53,9 @@ class PeerAnswer:
     @property
     def other_node(self) -> str:
         """The id of a different node that answered at the member's URL; "" if none did."""
-        cause = self.error and self.error.__cause__
+        if self.error is None:
+            return ""
+        cause = self.error.__cause__
         return str(cause.caller.node_id) if isinstance(cause, MisdirectedError) else ""
 
     @property
@@ -64,8 +66,8 @@ class PeerAnswer:
 
 def query_facts(node: Node, node_id: str, address: str) -> Facts:
     """The facts of one node. Raises the errors of `Transport.call`."""
-    found = node.describe_member(node_id, address, node.config.rpc_timeout_seconds)
-    return read_reply(Facts, node_id, found)
+    reply = node.describe_member(node_id, address, node.config.rpc_timeout_seconds)
+    return read_reply(Facts, node_id, reply)
 
 
 def ping(node: Node, node_id: str, url: str) -> RaftConfigError | None:
@@ -79,10 +81,11 @@ def ping(node: Node, node_id: str, url: str) -> RaftConfigError | None:
 
 def _query_timed(node: Node, node_id: str, address: str, seconds: float) -> PeerAnswer:
     sent_at = time.time()
-    found = node.describe_member(node_id, address, seconds)
-    half = (time.time() - sent_at) / 2
-    facts = read_reply(Facts, node_id, found)
-    return PeerAnswer(facts, None, facts.clock_ms / 1000 - sent_at - half, half)
+    reply = node.describe_member(node_id, address, seconds)
+    one_way_seconds = (time.time() - sent_at) / 2
+    facts = read_reply(Facts, node_id, reply)
+    offset_seconds = facts.clock_ms / 1000 - sent_at - one_way_seconds
+    return PeerAnswer(facts, offset_seconds=offset_seconds, uncertain_seconds=one_way_seconds)
 
 
 def begin_survey(
@@ -128,12 +131,15 @@ def query_others(node: Node, urls: Mapping[str, str] | None = None) -> dict[str,
 
 def members_and_peers(node: Node) -> dict[str, str]:
     """The URLs to query for a diagnosis: a non-member in PEERS may have a cluster too."""
-    state, config = node.state, node.config
+    state = node.state
+    config = node.config
     members = {node_id: node.address_of(node_id) for node_id in state.configuration.by_id}
     if config.engine == ETCD or ETCD in members:
         return members
+    if state.last_log_index:
+        return {**config.peers, **members}
     # Without a log no URLs have been agreed on, so those in PEERS take precedence.
-    return {**config.peers, **members} if state.last_log_index else {**members, **config.peers}
+    return {**members, **config.peers}
 
 
 def query_all(node: Node) -> dict[str, PeerAnswer]:
@@ -165,5 +171,6 @@ def recent_survey(node: Node) -> dict[str, PeerAnswer]:
                 node.wake()
             futures = begin_survey(node, PAGE_SECONDS, members_and_peers(node))
             _last.answers = collect(futures, PAGE_SECONDS)
-            _last.node, _last.at = node, time.monotonic()
+            _last.node = node
+            _last.at = time.monotonic()
         return _last.answers

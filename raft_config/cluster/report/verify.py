@@ -73,40 +73,44 @@ def verify(
     node: Node, *, query_peers: bool = True, on_progress: ProgressListener = ignore_progress
 ) -> list[Finding]:
     """Every finding, good ones included."""
-    found = examine(node.config.database)
-    if found is None:
+    examined = examine(node.config.database)
+    if examined is None:
         remedy = _("Start its driver: `raft_node` or `raft_tick`.")
         return [unknown("node", _("this node has stored nothing yet"), remedy)]
-    findings = check(found, on_progress)
+    findings = check(examined, on_progress)
     if query_peers:
-        findings += check_peers(node, found)
+        findings += check_peers(node, examined)
         findings += check_machines(node)
     return findings
 
 
-def check(found: Examined, on_progress: ProgressListener = ignore_progress) -> list[Finding]:
+def check(examined: Examined, on_progress: ProgressListener = ignore_progress) -> list[Finding]:
     """Check this node without querying its peers."""
-    tables = _wrong_tables(found, on_progress)
+    tables = _wrong_tables(examined, on_progress)
+    entry_count = len(examined.entries)
     checks = (
-        ("indexes", _wrong_indexes(found), _("in order")),
-        ("log", _wrong_log(found), _("no gaps between entries (%d in all)") % len(found.entries)),
-        ("snapshot", _wrong_snapshot(found), _("matches its digest")),
-        ("members", _wrong_members(found), _("match the log")),
+        ("indexes", _wrong_indexes(examined), _("in order")),
+        ("log", _wrong_log(examined), _("no gaps between entries (%d in all)") % entry_count),
+        ("snapshot", _wrong_snapshot(examined), _("matches its digest")),
+        ("members", _wrong_members(examined), _("match the log")),
         ("tables", tables, _("match a replay of the log")),
-        *_history_check(found),
+        *_history_check(examined),
     )
-    remedy = _(RESTORE if found.state.is_alone else REJOIN)
+    remedy = _(RESTORE if examined.state.is_alone else REJOIN)
     findings: list[Finding] = []
     for subject, problems, text in checks:
         errors = [error(subject, problem, remedy) for problem in problems]
-        findings += errors or [ok(subject, text)]
+        if errors:
+            findings.extend(errors)
+        else:
+            findings.append(ok(subject, text))
     return findings
 
 
-def _wrong_indexes(found: Examined) -> Iterator[str]:
-    state = found.state
+def _wrong_indexes(examined: Examined) -> Iterator[str]:
+    state = examined.state
     order = {
-        "base": found.base[0],
+        "base": examined.base[0],
         "snapshot": state.snapshot_index,
         "last_applied": state.last_applied,
         "commit_index": state.commit_index,
@@ -121,9 +125,9 @@ def _wrong_indexes(found: Examined) -> Iterator[str]:
         yield _("the last entry's term, %(term)d, is above %(current)d") % facts
 
 
-def _wrong_log(found: Examined) -> Iterator[str]:
-    index, term = found.base
-    for entry in found.entries:
+def _wrong_log(examined: Examined) -> Iterator[str]:
+    index, term = examined.base
+    for entry in examined.entries:
         facts = {"index": entry.index, "before": index, "missing": index + 1}
         if entry.index != index + 1:
             yield _("entry %(missing)d is missing: %(index)d comes after %(before)d") % facts
@@ -131,27 +135,28 @@ def _wrong_log(found: Examined) -> Iterator[str]:
             terms = {"index": entry.index, "high": term, "low": entry.term}
             yield _("the term decreases from %(high)d to %(low)d at entry %(index)d") % terms
         # applied entries are checked by the replay
-        if entry.command and entry.index > found.state.last_applied:
+        if entry.command and entry.index > examined.state.last_applied:
             try:
                 with suppress(UnknownCommandError):  # a command from a newer release is not damage
                     decode_command(entry.command)
             except InvalidCommandError as problem:
                 yield _("the log cannot be replayed: %s") % localized_message(problem)
         index, term = entry.index, entry.term
-    if (index, term) != (found.state.last_log_index, found.state.last_log_term):
+    if (index, term) != (examined.state.last_log_index, examined.state.last_log_term):
         yield _(
             "it ends at index %(index)d of term %(term)d instead of index %(last)d of term "
             "%(last_term)d"
         ) % {
             "index": index,
             "term": term,
-            "last": found.state.last_log_index,
-            "last_term": found.state.last_log_term,
+            "last": examined.state.last_log_index,
+            "last_term": examined.state.last_log_term,
         }
 
 
-def _wrong_snapshot(found: Examined) -> Iterator[str]:
-    meta, state = found.snapshot, found.state
+def _wrong_snapshot(examined: Examined) -> Iterator[str]:
+    meta = examined.snapshot
+    state = examined.state
     if meta is None:
         if state.snapshot_index:
             yield _("the snapshot of index %d is missing") % state.snapshot_index
@@ -159,18 +164,18 @@ def _wrong_snapshot(found: Examined) -> Iterator[str]:
     if meta.last_included_index != state.snapshot_index:
         facts = {"found": meta.last_included_index, "wanted": state.snapshot_index}
         yield _("it is at index %(found)d instead of %(wanted)d") % facts
-    if (len(found.snapshot_data), found.stored.digest) != (meta.size_bytes, meta.digest):
+    if (len(examined.snapshot_data), examined.stored.digest) != (meta.size_bytes, meta.digest):
         yield _("its content does not match its checksum")
 
 
-def _history_check(found: Examined) -> Iterator[tuple[str, list[str], str]]:
+def _history_check(examined: Examined) -> Iterator[tuple[str, list[str], str]]:
     """Compare the history that an abridged snapshot leaves out with the checksums in it."""
-    if not found.stored.is_abridged or any(_wrong_snapshot(found)):
+    if not examined.stored.is_abridged or any(_wrong_snapshot(examined)):
         return
-    expected, actual = found.stored.checksums, found.checksums
+    expected, actual = examined.stored.checksums, examined.checksums
     # The oldest entries may be missing only if the history is full and has been trimmed. The newest
     # may not have a checksum yet.
-    first = min(actual, default=NO_END) if found.history_entries >= HISTORY_ENTRIES else 0
+    first = min(actual, default=NO_END) if examined.history_entries >= HISTORY_ENTRIES else 0
     last = max(expected, default=0)
     compared = sorted(index for index in {*expected, *actual} if first <= index <= last)
     wrong = [str(index) for index in compared if expected.get(index) != actual.get(index)]
@@ -180,46 +185,47 @@ def _history_check(found: Examined) -> Iterator[tuple[str, list[str], str]]:
         "up to the snapshot, %(count)d entries match their checksums (not checked yet: %(others)d)",
         len(compared),
     )
-    yield (
-        "history",
-        [problem % {"count": len(wrong), "indexes": _first_of(wrong)}] if wrong else [],
-        text % {"count": len(compared), "others": sum(index > last for index in actual)},
-    )
+    problems = []
+    if wrong:
+        problems.append(problem % {"count": len(wrong), "indexes": _shortened_list(wrong)})
+    unchecked = sum(index > last for index in actual)
+    yield "history", problems, text % {"count": len(compared), "others": unchecked}
 
 
-def _first_of(names: list[str]) -> str:
+def _shortened_list(names: list[str]) -> str:
     return ", ".join(names[:MAX_SHOWN]) + (", …" if len(names) > MAX_SHOWN else "")
 
 
-def _wrong_members(found: Examined) -> Iterator[str]:
-    configurations = [entry.configuration for entry in found.entries if entry.configuration]
-    if found.snapshot is not None:
-        configurations.insert(0, found.snapshot.configuration)
-    own = found.state.configuration
+def _wrong_members(examined: Examined) -> Iterator[str]:
+    configurations = [entry.configuration for entry in examined.entries if entry.configuration]
+    if examined.snapshot is not None:
+        configurations.insert(0, examined.snapshot.configuration)
+    own = examined.state.configuration
     if configurations and max(configurations, key=lambda configuration: configuration.index) != own:
         yield _("the members in force, of index %d, are not the latest in the log") % own.index
-    if found.members.members != own.members:
-        names = {"table": ", ".join(found.members.by_id), "own": ", ".join(own.by_id)}
+    if examined.members.members != own.members:
+        names = {"table": ", ".join(examined.members.by_id), "own": ", ".join(own.by_id)}
         yield _("the table of members (%(table)s) differs from those in force (%(own)s)") % names
 
 
-def _wrong_tables(found: Examined, on_progress: ProgressListener) -> Iterator[str]:
+def _wrong_tables(examined: Examined, on_progress: ProgressListener) -> Iterator[str]:
     try:
-        machine = replay(found, found.state.last_applied, on_progress)
+        machine = replay(examined, examined.state.last_applied, on_progress)
     except RaftConfigError as problem:
         yield _("the log cannot be replayed: %s") % localized_message(problem)
         return
     except ValueError:
         yield _("the log cannot be replayed: %s") % _("the snapshot is not valid")
         return
-    if (expected := machine.snapshot(only_settings=True)) != found.data:
-        yield from _differences(json.loads(expected), json.loads(found.data))
-    if found.values_hash != found.expected_hash:
+    expected = machine.snapshot(only_settings=True)
+    if expected != examined.data:
+        yield from _differences(json.loads(expected), json.loads(examined.data))
+    if examined.values_hash != examined.expected_hash:
         yield _("the stored hash does not match the values")
 
 
 def replay(
-    found: Examined, through: int, on_progress: ProgressListener = ignore_progress
+    examined: Examined, through: int, on_progress: ProgressListener = ignore_progress
 ) -> MemoryStateMachine:
     """Return the state machine at index `through`, rebuilt from the snapshot and the log.
 
@@ -227,9 +233,9 @@ def replay(
     state machine.
     """
     machine = MemoryStateMachine()
-    machine.restore(found.stored.content)
-    first = index = found.state.snapshot_index
-    for entry in found.entries:
+    machine.restore(examined.stored.content)
+    first = index = examined.state.snapshot_index
+    for entry in examined.entries:
         if not index < entry.index <= through:
             continue
         on_progress(entry.index - first, through - first)
@@ -246,30 +252,36 @@ def replay(
 def _differences(expected: dict[str, Any], actual: dict[str, Any]) -> Iterator[str]:
     """Which rows differ; values are not shown, because they may be secret."""
     for section, wanted in expected.items():
-        should, is_now = _keyed(wanted), _keyed(actual.get(section))
-        names = sorted(name for name in {*should, *is_now} if should.get(name) != is_now.get(name))
+        expected_rows = _rows_by_key(wanted)
+        actual_rows = _rows_by_key(actual.get(section))
+        keys = sorted({*expected_rows, *actual_rows})
+        names = [key for key in keys if expected_rows.get(key) != actual_rows.get(key)]
         if names:
-            facts = {"section": section, "count": len(names), "names": _first_of(names)}
+            facts = {"section": section, "count": len(names), "names": _shortened_list(names)}
             yield (
                 _("%(section)s: rows differ from a replay of the log (%(count)d in all: %(names)s)")
                 % facts
             )
 
 
-def _keyed(rows: Any) -> dict[str, Any]:
+def _rows_by_key(rows: Any) -> dict[str, Any]:
     if isinstance(rows, dict):
         return rows
-    return {str(row[0]): row for row in rows} if isinstance(rows, list) else {"": rows}
+    if isinstance(rows, list):
+        return {str(row[0]): row for row in rows}
+    return {"": rows}
 
 
 # -- the peers
 
 
-def check_peers(node: Node, found: Examined) -> list[Finding]:
+def check_peers(node: Node, examined: Examined) -> list[Finding]:
     """Compare with each peer, at the index that it has applied."""
     # Skip etcd: it applies nothing, and the nodes that follow it do not call each other.
-    peers = found.state.configuration.by_id.keys() - {node.node_id, ETCD}
-    seconds = node.config.rpc_timeout_seconds + (READING_SECONDS if found.stored.is_abridged else 0)
+    peers = examined.state.configuration.by_id.keys() - {node.node_id, ETCD}
+    seconds = node.config.rpc_timeout_seconds
+    if examined.stored.is_abridged:
+        seconds += READING_SECONDS
     return [_check_peer(node, peer, seconds) for peer in sorted(peers)]
 
 
@@ -281,7 +293,8 @@ def _check_peer(node: Node, peer: str, seconds: float) -> Finding:
     except RaftConfigError as problem:
         return unknown(subject, _not_compared(localized_message(problem)))
     index, digest = theirs.index, theirs.digest
-    if not node.wait_until_applied(index, node.config.write_timeout_seconds):
+    is_applied = node.wait_until_applied(index, node.config.write_timeout_seconds)
+    if not is_applied:
         why = _("it has applied index %d, which this node has not yet") % index
         return unknown(subject, _not_compared(why))
     own = examine(node.config.database)
@@ -330,14 +343,15 @@ def check_machines(node: Node) -> Iterator[Finding]:
     compared = {comparison.machine: comparison for comparison in comparisons}
     for name in names:
         subject = _("state machine %(machine)s") % {"machine": name}
-        if (found := compared.get(name)) is None:
+        result = compared.get(name)
+        if result is None:
             why = _("no two nodes have its digest at the same index")
             remedy = _("Try again in a minute. If this lasts, check that its snapshot() works.")
             yield unknown(subject, _not_compared(why), remedy)
-        elif found.differing:
-            yield found.finding()
+        elif result.differing:
+            yield result.finding()
         else:
-            facts = {"nodes": ", ".join(found.groups[0]), "index": found.index}
+            facts = {"nodes": ", ".join(result.groups[0]), "index": result.index}
             yield ok(subject, _("equal on %(nodes)s at index %(index)d") % facts)
 
 

@@ -14,11 +14,12 @@ from .finding_types import Finding
 from .observation import MemberOverview, Observation
 
 
-def wrong_database(observed: Observation, seen: MemberOverview, facts: Facts) -> Finding | None:
-    subject, names = f"node {seen.node_id}", {"node": seen.node_id}
+def wrong_database(observed: Observation, peer: MemberOverview, facts: Facts) -> Finding | None:
+    subject = f"node {peer.node_id}"
+    names = {"node": peer.node_id}
     if facts.is_rolled_back:
         return older_copy(observed, facts)
-    if seen.follows_etcd:
+    if peer.follows_etcd:
         return findings.MOVE_UNFINISHED(subject, **names)
     if (facts.is_newcomer and not facts.generation) or (facts.members and not facts.last_log_index):
         # The node is empty and has no cluster yet. If its generation differs, it will ask to join
@@ -26,14 +27,14 @@ def wrong_database(observed: Observation, seen: MemberOverview, facts: Facts) ->
         is_newcomer = facts.is_newcomer or facts.generation != observed.own.generation
         facts = replace(facts, generation=observed.own.generation, is_newcomer=is_newcomer)
     if facts.generation != observed.own.generation:
-        return other_cluster(observed, seen.node_id, seen.member.address, facts)
+        return other_cluster(observed, peer.node_id, peer.member.address, facts)
     if not has_known_database(observed.configuration, facts):
-        remedy, places = how_to_rejoin(observed, seen.node_id)
+        remedy, places = how_to_rejoin(observed, peer.node_id)
         if facts.is_newcomer and remedy == findings.REJOIN:
             remedy = findings.REMOVE_NEWCOMER
         return findings.DATABASE_REPLACED(subject, remedy=remedy, **places)
     leader = observed.leader
-    if leader and not seen.is_up and facts.commit_index > leader.last_log_index:
+    if leader and not peer.is_up and facts.commit_index > leader.last_log_index:
         # Most databases were wiped. The new majority must not remove the node that still has data.
         return findings.UNKNOWN_CHANGES(subject, **names)
     return None
@@ -49,11 +50,15 @@ def other_cluster(observed: Observation, node_id: str, url: str, facts: Facts) -
 
     The nodes of both clusters recommend keeping the same one, or all advise comparing the two.
     """
-    own, remedy, joining = observed.own, "", observed.own.node_id
+    own = observed.own
+    remedy = ""
+    joining = own.node_id
     if _should_join(observed, facts):
         remedy = findings.REJOIN_AFTER_RECOVERY
     elif _gives_way(facts, to=_own_facts(observed)):
-        remedy, joining, url = findings.REJOIN_AFTER_RECOVERY, node_id, observed.config.url
+        remedy = findings.REJOIN_AFTER_RECOVERY
+        joining = node_id
+        url = observed.config.url
     return findings.OTHER_CLUSTER(
         f"node {node_id}",
         remedy=remedy,
@@ -67,13 +72,12 @@ def other_cluster(observed: Observation, node_id: str, url: str, facts: Facts) -
 
 def other_clusters(observed: Observation) -> list[tuple[str, str, Facts]]:
     """The id, URL and facts of each member or node in PEERS that has another cluster."""
-    return [
-        (node_id, url, answer.facts)
-        for node_id, url, answer in observed.peers
-        if answer.facts
-        and answer.facts.has_cluster
-        and answer.facts.generation != observed.own.generation
-    ]
+    clusters = []
+    for node_id, url, answer in observed.peers:
+        facts = answer.facts
+        if facts and facts.has_cluster and facts.generation != observed.own.generation:
+            clusters.append((node_id, url, facts))
+    return clusters
 
 
 def _own_facts(observed: Observation) -> Facts:
@@ -98,21 +102,24 @@ def _gives_way(facts: Facts, *, to: Facts) -> bool:
     if facts.is_blank != to.is_blank:
         return facts.is_blank
     if facts.is_blank:  # neither has data to lose, so move as few nodes as possible
-        first, second = ((bool(f.leader_id), len(f.members), f.generation) for f in (facts, to))
-        return first < second
+        rank = (bool(facts.leader_id), len(facts.members), facts.generation)
+        other_rank = (bool(to.leader_id), len(to.members), to.generation)
+        return rank < other_rank
     if facts.values_hash == to.values_hash and facts.leader_id and to.leader_id:
         # The same backup was restored on both. A single node joins the larger cluster or, in a tie,
         # the lower node id.
-        size, other_size = ((len(f.members), f.last_log_index) for f in (facts, to))
+        size = (len(facts.members), facts.last_log_index)
+        other_size = (len(to.members), to.last_log_index)
         return len(facts.members) == 1 and (size, to.node_id) < (other_size, facts.node_id)
     # The first cluster has lost its leader, and the other one was recovered from it.
     return bool(to.leader_id) and not facts.leader_id and to.last_log_index >= facts.last_log_index
 
 
-def _how_to_join_another(observed: Observation) -> tuple[str, dict[str, str]] | None:
+def _url_to_join(observed: Observation) -> str | None:
+    """Return the URL of a node whose cluster this node should join; None if there is none."""
     for _, url, facts in other_clusters(observed):
         if _should_join(observed, facts):
-            return findings.REJOIN_AFTER_RECOVERY, {"url": url}
+            return url
     return None
 
 
@@ -128,8 +135,9 @@ def how_to_rejoin(observed: Observation, node_id: str) -> tuple[str, dict[str, s
             "leader": observed.leader.node_id,
             "url": address[observed.leader.node_id],
         }
-    if step := _how_to_join_another(observed):
-        return step[0], {**places, **step[1]}
+    url = _url_to_join(observed)
+    if url is not None:
+        return findings.REJOIN_AFTER_RECOVERY, {**places, "url": url}
     sound = observed.sound_voters
     if observed.configuration.is_majority(sound):
         return findings.LEADER_FIRST, {**places, "survivor": sound[0]}
@@ -140,12 +148,16 @@ def how_to_rejoin(observed: Observation, node_id: str) -> tuple[str, dict[str, s
 def how_to_recover(observed: Observation) -> tuple[str, dict[str, str]]:
     """Return the remedy and its parameters for a cluster with too few voters left."""
     down = ", ".join(peer.node_id for peer in observed.voters if peer.facts is None)
-    survivor = next(iter(observed.survivors), observed.own)
+    survivors = observed.survivors
+    survivor = survivors[0] if survivors else observed.own
     places = {"down": down, "survivor": survivor.node_id}
-    if step := _how_to_join_another(observed):
-        return step[0], {**places, **step[1], "own": observed.own.node_id}
+    url = _url_to_join(observed)
+    if url is not None:
+        return findings.REJOIN_AFTER_RECOVERY, {**places, "url": url, "own": observed.own.node_id}
     if not all(facts.is_blank for *_, facts in other_clusters(observed)):
         return findings.OTHER_CLUSTER.remedy, places  # a recovery would create a third cluster
     if not survivor.last_log_index:
         return findings.NOTHING_TO_RECOVER, places
-    return findings.NO_QUORUM.remedy if down else findings.RECOVER, places
+    if down:
+        return findings.NO_QUORUM.remedy, places
+    return findings.RECOVER, places

@@ -152,5 +152,6 @@ def database_finding(config: RaftConfig, error: DatabaseFailure) -> Finding:
 
 def migrate_command(config: RaftConfig) -> str:
     """The command that makes the tables of a node; all nodes are configured alike."""
-    is_default = config.database == DEFAULT_DB_ALIAS
-    return "manage.py migrate" + ("" if is_default else f" --database {config.database}")
+    if config.database == DEFAULT_DB_ALIAS:
+        return "manage.py migrate"
+    return f"manage.py migrate --database {config.database}"

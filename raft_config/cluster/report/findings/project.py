@@ -129,8 +129,13 @@ NOTIFY_NEEDS_ANSWER: Final = replace(
     remedy=noop("See the findings about those nodes."),
 )
 OF_NOTIFICATIONS: Final = (
-    *(NOTIFY_FAILS, NOTIFY_GONE, NOTIFY_REFUSED, NOTIFY_WRONG),
-    *(NOTIFY_WAITS, NOTIFY_MUTED, NOTIFY_NEEDS_UPGRADE),
+    NOTIFY_FAILS,
+    NOTIFY_GONE,
+    NOTIFY_REFUSED,
+    NOTIFY_WRONG,
+    NOTIFY_WAITS,
+    NOTIFY_MUTED,
+    NOTIFY_NEEDS_UPGRADE,
 )
 SETTINGS_VALID: Final = ok(
     "settings",
