@@ -34,5 +34,6 @@ def may_be_stepped_later(message: Message, state: NodeState) -> bool:
         and state.is_leader
         and message.success
         and message.term == state.current_term
-        and message.match_index >= state.last_log_index == state.commit_index
+        and message.match_index >= state.last_log_index
+        and state.commit_index == state.last_log_index
     )

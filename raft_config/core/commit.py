@@ -59,13 +59,14 @@ def agrees_at(context: StepContext, index: int, term: int) -> bool:
     Every later leader has the entries committed here (Leader Completeness, §5.4.3). A leader that
     lacks one belongs to another cluster, and InvariantViolatedError is raised.
     """
-    found = context.term_at(index)
+    our_term = context.term_at(index)
     if index > context.state.commit_index:
-        return found == term
-    if found not in (term, None):  # None: compacted here
+        return our_term == term
+    if our_term not in (term, None):  # None: compacted here
         raise InvariantViolatedError(
-            f"Entry {index} is committed here with term {found}, but the leader has it with term "
-            f"{term}. This database belongs to another cluster, or most of the others were lost."
+            f"Entry {index} is committed here with term {our_term}, but the leader has it with "
+            f"term {term}. This database belongs to another cluster, or most of the others were "
+            "lost."
         )
     return True
 

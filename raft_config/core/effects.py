@@ -199,14 +199,14 @@ Effect = (
 
 def notifications_between(before: NodeState, after: NodeState) -> list[Effect]:
     """Return the notifications for listeners about the change from `before` to `after`."""
-    found: list[Effect] = []
+    notifications: list[Effect] = []
     if after.role is not before.role and after.role.name != before.role.name:
-        found.append(RoleChanged(after.role.name, after.current_term))
+        notifications.append(RoleChanged(after.role.name, after.current_term))
     if after.leader_id != before.leader_id:
-        found.append(LeaderChanged(after.leader_id, after.current_term))
+        notifications.append(LeaderChanged(after.leader_id, after.current_term))
     if after.configuration != before.configuration:
-        found.append(MembershipChanged(after.configuration))
-    return found
+        notifications.append(MembershipChanged(after.configuration))
+    return notifications
 
 
 def must_be_durable(before: NodeState, after: NodeState, effects: Iterable[Effect]) -> bool:

@@ -156,12 +156,13 @@ def hears_leader(context: StepContext) -> bool:
     If this node leads, it counts as working only while it sends its heartbeats in time. After a
     rest, the leader is presumed alive for one election timeout, so that it can send a heartbeat.
     """
-    state, role = context.state, context.state.role
+    state = context.state
+    role = context.state.role
     if isinstance(role, Follower):
+        if role.leader_id is None:
+            return False
         has_woken = context.is_recent(state.rest_changed_at)
-        return role.leader_id is not None and (
-            has_woken or context.is_within_silence(role.heard_at)
-        )
+        return has_woken or context.is_within_silence(role.heard_at)
     return isinstance(role, Leader) and context.is_within_silence(role.heartbeat_deadline)
 
 
@@ -171,7 +172,8 @@ def _has_forgotten(context: StepContext, message: RequestPreVote | RequestVote) 
     The exception is a node that was removed and added again. The entry that added it is in its log,
     so its log is more complete than that of a voter that has not received this entry yet.
     """
-    state, request = context.state, context.request
+    state = context.state
+    request = context.request
     if request is None or is_outdated(state, request):
         return True
     member = state.configuration.by_id.get(request.sender)
@@ -191,7 +193,8 @@ def _lead(context: StepContext) -> None:
     them in the log.
     """
     become_leader(context)
-    index, configuration = context.leader.first_index, context.state.configuration
+    index = context.leader.first_index
+    configuration = context.state.configuration
     initial = replace(configuration, index=index) if configuration.index == 0 else None
     context.append([Entry(index, context.state.current_term, configuration=initial)])
 

@@ -72,9 +72,9 @@ class Decoder:
         self._ignores_unknown = ignores_unknown
         self._reader: Callable[[Any], Reader] = cache(self._make_reader)
 
-    def decode(self, kind: type[T], found: object) -> T:
-        """Return `found` as a `kind`. Raises ValueError if a type does not match, at any depth."""
-        value: T = self._reader(kind)(found)
+    def decode(self, kind: type[T], data: object) -> T:
+        """Return `data` as a `kind`. Raises ValueError if a type does not match, at any depth."""
+        value: T = self._reader(kind)(data)
         return value
 
     def _make_reader(self, hint: Any) -> Reader:
@@ -85,38 +85,43 @@ class Decoder:
                 return _exactly(hint, check)
             read = self._reader_of_class(hint)
             return _checked(read, check) if check else read
-        first = self._reader(parts[0])
+        read_first = self._reader(parts[0])
         if origin is Annotated:
-            return _checked(first, parts[1])
+            return _checked(read_first, parts[1])
         if origin in (Union, UnionType) and parts[1:] == (NoneType,):
-            return lambda found: None if found is None else first(found)
+            return lambda data: None if data is None else read_first(data)
         if origin is frozenset or (origin is tuple and parts[1:] == (...,)):
             as_list = _exactly(list)
-            return lambda found: origin(map(first, as_list(found)))
+            return lambda data: origin(map(read_first, as_list(data)))
         if origin in (Mapping, dict):
-            as_dict, read = _exactly(dict), self._reader(parts[1])
-            return lambda found: {first(key): read(inner) for key, inner in as_dict(found).items()}
+            as_dict = _exactly(dict)
+            read = self._reader(parts[1])
+            return lambda data: {
+                read_first(key): read(inner) for key, inner in as_dict(data).items()
+            }
         raise TypeError(f"{hint} cannot be read from JSON.")
 
     def _reader_of_class(self, kind: type) -> Reader:
         if kind is bytes:
             as_text = _exactly(str)
-            return lambda found: b64decode(as_text(found), validate=True)
+            return lambda data: b64decode(as_text(data), validate=True)
         if issubclass(kind, Enum):
             return kind
         return self._reader_of_dataclass(kind)
 
     def _reader_of_dataclass(self, kind: type) -> Reader:
-        hints, declared = get_type_hints(kind, include_extras=True), _fields_by_key(kind)
+        hints = get_type_hints(kind, include_extras=True)
+        declared = _fields_by_key(kind)
         readers = [(key, self._reader(hints[field.name]), field) for key, field in declared.items()]
         as_dict = _exactly(dict)
 
-        def read(found: Any) -> Any:
-            if not as_dict(found).keys() <= declared.keys() and not self._ignores_unknown:
-                raise ValueError(f"fields {sorted(found - declared.keys())} are unknown")
+        def read(data: Any) -> Any:
+            are_all_known = as_dict(data).keys() <= declared.keys()
+            if not are_all_known and not self._ignores_unknown:
+                raise ValueError(f"fields {sorted(data - declared.keys())} are unknown")
             values = [
-                read(found[key]) if key in found else _default(field)
-                for key, read, field in readers
+                read_field(data[key]) if key in data else _default(field)
+                for key, read_field, field in readers
             ]
             return kind(*values)
 
@@ -134,19 +139,19 @@ def _default(field: Field[Any]) -> Any:
 def _exactly(kind: type, check: Check | None = None) -> Reader:
     name, types = _JSON_TYPES[kind]
 
-    def read(found: Any) -> Any:
-        if type(found) not in types:
+    def read(data: Any) -> Any:
+        if type(data) not in types:
             raise ValueError(f"{name} is missing")
         if check:
-            check(found)
-        return found
+            check(data)
+        return data
 
     return read
 
 
 def _checked(read: Reader, check: Check) -> Reader:
-    def read_and_check(found: Any) -> Any:
-        value = read(found)
+    def read_and_check(data: Any) -> Any:
+        value = read(data)
         check(value)
         return value
 

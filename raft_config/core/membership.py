@@ -24,7 +24,11 @@ from .step_context import StepContext, is_waking
 def change_membership(context: StepContext, event: MembershipChange) -> None:
     """As leader, append the changed configuration, or refuse the change."""
     refusal = _refusal_now(context)
-    changed = refusal or _CHANGES[type(event)](context.state.configuration, event)
+    if refusal is not None:
+        context.effects.append(Refused(refusal, context.state.leader_id))
+        return
+    apply_change = _CHANGES[type(event)]
+    changed = apply_change(context.state.configuration, event)
     if isinstance(changed, Refusal):
         context.effects.append(Refused(changed, context.state.leader_id))
         return

@@ -61,12 +61,14 @@ def step(
     _EVENTS[type(event)](context, event)
     if isinstance(context.state.role, Leader):
         _serve_peers(context)
-    elif (lag := state.lag) not in (None, context.state.role.lag):
+    else:
         # Keep the earliest lag, even across a change of leader or role.
-        context.set_role(replace(context.state.role, lag=lag))
+        lag = state.lag
+        if lag not in (None, context.state.role.lag):
+            context.set_role(replace(context.state.role, lag=lag))
     if context.state.commit_index > context.state.last_applied and not isinstance(event, Applied):
-        most = context.state.last_applied + settings.max_apply_entries
-        context.effects.append(effects.Apply(min(context.state.commit_index, most)))
+        apply_limit = context.state.last_applied + settings.max_apply_entries
+        context.effects.append(effects.Apply(min(context.state.commit_index, apply_limit)))
     context.effects.extend(effects.notifications_between(state, context.state))
     if effects.must_be_durable(state, context.state, context.effects):
         context.count_durable_save()
@@ -139,8 +141,8 @@ def _receive(context: StepContext, event: Receive) -> None:
     envelope = event.envelope
     refusal = refusal_of(context.state, envelope)
     if refusal is None:
-        own = context.state.incarnation
-        require_saves(context.state, own, envelope.saves.get(own, 0))
+        incarnation = context.state.incarnation
+        require_saves(context.state, incarnation, envelope.saves.get(incarnation, 0))
         if not isinstance(envelope.message, messages.RequestTerm | messages.RequestTermResponse):
             learn_saves(context, envelope)
     handle_request = _REQUESTS.get(type(envelope.message))
@@ -185,8 +187,9 @@ def _note_identity(context: StepContext, envelope: Envelope) -> None:
     role = context.state.role
     progress = role.progress.get(envelope.sender) if isinstance(role, Leader) else None
     if progress is not None and progress.version != envelope.version:
-        incarnation, version = envelope.sender_incarnation, envelope.version
-        progress = replace(progress, incarnation=incarnation, version=version)
+        progress = replace(
+            progress, incarnation=envelope.sender_incarnation, version=envelope.version
+        )
         context.set_progress(envelope.sender, progress)
 
 

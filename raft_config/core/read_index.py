@@ -58,19 +58,22 @@ class ReadRound:
         """
         configuration = self.state.configuration
         silent = configuration.voters - self._confirmed_by
-        asked = sorted(silent - self._asked or silent, key=self._most_recent_first)
+        not_asked = silent - self._asked
+        recipients = sorted(not_asked or silent, key=self._most_recent_first)
         if not self._asked:
-            asked = asked[: configuration.majority - len(configuration.voters - silent)]
-        self._asked.update(asked)
+            confirmed = configuration.voters - silent
+            recipients = recipients[: configuration.majority - len(confirmed)]
+        self._asked.update(recipients)
         message = RequestTerm(self.state.current_term, self.read_id)
         return [
             envelope_from(self.state, peer, configuration.by_id[peer].incarnation, message)
-            for peer in asked
+            for peer in recipients
         ]
 
     def _most_recent_first(self, node_id: str) -> tuple[float, str]:
         progress = self._progress.get(node_id)
-        return -progress.contact_at if progress else 0.0, node_id
+        contact_at = progress.contact_at if progress else 0.0
+        return -contact_at, node_id
 
     def handle_response(self, envelope: Envelope) -> None:
         """Count a response. It may be late, repeated or from an unknown database."""

@@ -44,12 +44,15 @@ def propose(context: StepContext, event: Propose) -> None:
     context.effects.append(Accepted(first, state.current_term, state.configuration.generation))
 
 
-def _refusal_of(context: StepContext, event: Propose) -> Refusal | None:
-    state, limits = context.state, context.settings
+def _refusal_of(context: StepContext, event: Propose) -> Refusal | None:  # noqa: PLR0911 - one for each reason
+    state = context.state
+    limits = context.settings
     if not isinstance(state.role, Leader):
         return Refusal.NOT_LEADER
-    if state.role.transfer is not None or is_waking(state, limits, context.now):
-        return Refusal.TRANSFERRING if state.role.transfer else Refusal.WAKING
+    if state.role.transfer is not None:
+        return Refusal.TRANSFERRING
+    if is_waking(state, limits, context.now):
+        return Refusal.WAKING
     if event.version > state.configuration.agreed_version:
         return Refusal.UNSUPPORTED
     if any(len(command) > limits.max_command_bytes for command in event.commands):
@@ -80,8 +83,13 @@ def send_heartbeats(context: StepContext) -> None:
     state = context.state
     for peer, progress in context.leader.progress.items():
         if state.is_resting and progress.may_rest_at(state.last_log_index):
-            last = state.last_log_index, state.last_log_term
-            context.send(peer, Rest(state.current_term, *last, round(1000 * state.rest_seconds)))
+            heartbeat = Rest(
+                term=state.current_term,
+                last_log_index=state.last_log_index,
+                last_log_term=state.last_log_term,
+                interval_ms=round(1000 * state.rest_seconds),
+            )
+            context.send(peer, heartbeat)
         else:
             _send_append(context, peer, progress)
     interval = context.settings.heartbeat_interval_seconds
@@ -100,10 +108,16 @@ def answer_fetch(context: StepContext, event: Fetch) -> None:
     """
     role = context.state.role
     is_working = isinstance(role, Leader) and hears_leader(context)
-    if is_working and (progress := context.leader.progress.get(event.node_id)):
-        _send_append(context, event.node_id, replace(progress, awaiting_deadline=0.0))
-        context.effects.append(Reply(cast("Send", context.effects.pop()).envelope))
-        context.set_role(role)
+    if not is_working:
+        return
+    progress = context.leader.progress.get(event.node_id)
+    if progress is None:
+        return
+    _send_append(context, event.node_id, replace(progress, awaiting_deadline=0.0))
+    # Turn that request into a reply, and restore the peer's progress.
+    request = cast("Send", context.effects.pop())
+    context.effects.append(Reply(request.envelope))
+    context.set_role(role)
 
 
 def _is_ready(context: StepContext, progress: Progress) -> bool:
@@ -163,7 +177,9 @@ def handle_append_entries_response(
         next_index = max(next_index, match_index + 1)
     elif message.prev_log_index == next_index - 1:  # else: late, for an earlier request
         agreed, _ = _floor_of_term(context, message.hint_index, message.hint_term)
-        next_index = max(match_index, min(agreed, message.hint_index, next_index - 2)) + 1
+        # Go back by at least one entry, but not before those that the peer has acknowledged.
+        prev_log_index = min(agreed, message.hint_index, next_index - 2)
+        next_index = max(match_index, prev_log_index) + 1
     has_moved = (match_index, next_index) != (progress.match_index, progress.next_index)
     context.set_progress(
         sender,

@@ -38,7 +38,8 @@ from .step_context import StepContext, longest_silence
 
 def rest_if_quiet(context: StepContext) -> None:
     """Before a heartbeat: begin to rest if nothing has happened for a rest interval."""
-    state, settings = context.state, context.settings
+    state = context.state
+    settings = context.settings
     if state.is_resting or not _may_rest(context):
         return
     if state.quiet_since is None:
@@ -75,24 +76,29 @@ def _may_rest(context: StepContext) -> bool:
 
     A member without an incarnation has never answered, so its release is not known yet.
     """
-    state, role, settings = context.state, context.leader, context.settings
-    return (
-        settings.rest_interval_seconds > settings.heartbeat_interval_seconds
-        and bool(role.progress)
-        and role.transfer is None
-        and state.last_applied == state.last_log_index
-        and all(m.version >= REST_VERSION for m in state.configuration.members if m.incarnation)
-        and all(
-            progress.may_rest_at(state.last_log_index)
-            for progress in role.progress.values()
-            if context.is_recent(progress.contact_at)
-        )
+    state = context.state
+    role = context.leader
+    settings = context.settings
+    if settings.rest_interval_seconds <= settings.heartbeat_interval_seconds:
+        return False
+    if not role.progress or role.transfer is not None:
+        return False
+    if state.last_applied != state.last_log_index:
+        return False
+    for member in state.configuration.members:
+        if member.incarnation and member.version < REST_VERSION:
+            return False
+    return all(
+        progress.may_rest_at(state.last_log_index)
+        for progress in role.progress.values()
+        if context.is_recent(progress.contact_at)
     )
 
 
 def _postpone_heartbeat(context: StepContext) -> None:
     """Delay the next heartbeat, once every live follower has answered since the rest began."""
-    state, role = context.state, context.leader
+    state = context.state
+    role = context.leader
     contacts = {
         peer: progress.contact_at
         for peer, progress in role.progress.items()
@@ -111,7 +117,13 @@ def _postpone_heartbeat(context: StepContext) -> None:
 def handle_rest(context: StepContext, sender: str, message: Rest) -> None:
     """Handle `Rest` as a heartbeat, then rest too if this node has the leader's whole log."""
     index = message.last_log_index
-    heartbeat = AppendEntries(message.term, index, message.last_log_term, (), index)
+    heartbeat = AppendEntries(
+        term=message.term,
+        prev_log_index=index,
+        prev_log_term=message.last_log_term,
+        entries=(),
+        leader_commit=index,
+    )
     handle_append_entries(context, sender, heartbeat)
     state = context.state
     if state.current_term == message.term and state.commit_index == state.last_log_index == index:
@@ -126,7 +138,8 @@ def handle_rest(context: StepContext, sender: str, message: Rest) -> None:
 
 def wake_for(context: StepContext, event: events.Event) -> None:
     """Before a resting node handles an event: wake up if the event needs a leader."""
-    state, role = context.state, context.state.role
+    state = context.state
+    role = context.state.role
     # After too long a silence a leader steps down instead of waking up. Its database may be an
     # older copy, which has forgotten entries of the current term.
     if isinstance(role, Leader) and not check_quorum(context, role):

@@ -52,11 +52,11 @@ class RaftSettings:
     def __post_init__(self) -> None:
         for field in fields(self):
             _check_number(field.name, getattr(self, field.name))
-        most = self.election_timeout_seconds / MIN_HEARTBEATS_PER_TIMEOUT
-        if self.heartbeat_interval_seconds >= most:
+        heartbeat_limit = self.election_timeout_seconds / MIN_HEARTBEATS_PER_TIMEOUT
+        if self.heartbeat_interval_seconds >= heartbeat_limit:
             raise ConfigurationError(
                 "heartbeat_interval_seconds",
-                f"must be below a third of election_timeout_seconds ({most:g}), "
+                f"must be below a third of election_timeout_seconds ({heartbeat_limit:g}), "
                 f"not {self.heartbeat_interval_seconds:g}",
             )
         if self.append_retry_seconds < self.heartbeat_interval_seconds:

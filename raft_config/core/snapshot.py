@@ -50,7 +50,8 @@ def take_snapshot(context: StepContext) -> None:
     """Compact the log through last_applied, but keep a few entries for followers that lag."""
     state = context.state
     index = state.last_applied
-    configuration, term = state.configuration_at(index), context.term_at(index)
+    configuration = state.configuration_at(index)
+    term = context.term_at(index)
     if index <= state.snapshot_index or configuration is None or term is None:
         return
     keep_from = max(1, index - context.settings.trailing_entries + 1)
@@ -61,7 +62,9 @@ def take_snapshot(context: StepContext) -> None:
 def _is_sending_snapshot(context: StepContext) -> bool:
     """Whether a peer is receiving the current snapshot, which a new one would replace."""
     role = context.state.role
-    return isinstance(role, Leader) and any(
+    if not isinstance(role, Leader):
+        return False
+    return any(
         progress.snapshot is not None and context.is_recent(progress.contact_at)
         for progress in role.progress.values()
     )
@@ -81,7 +84,14 @@ def send_chunk(context: StepContext, peer: str, progress: Progress) -> None:
     term = context.state.current_term
     if meta.is_abridged:
         # The runtime sees this transfer, and builds a whole snapshot. Until then, send heartbeats.
-        context.send(peer, AppendEntries(term, 0, 0, (), context.state.commit_index))
+        heartbeat = AppendEntries(
+            term=term,
+            prev_log_index=0,
+            prev_log_term=0,
+            entries=(),
+            leader_commit=context.state.commit_index,
+        )
+        context.send(peer, heartbeat)
     else:
         data = context.log.snapshot_chunk(transfer.offset, context.settings.snapshot_chunk_bytes)
         context.send(peer, InstallSnapshot(term, meta, transfer.offset, data))

@@ -229,13 +229,16 @@ class NodeState:
         """
         if self.is_only_voter and self.leader_id in (None, self.node_id):
             return True
-        if (lag := self.lag) is not None and lag.since is None:
+        lag = self.lag
+        if lag is not None and lag.since is None:
             return False
         for configuration in (self.configuration, self.previous_configuration):
             member = configuration.by_id.get(self.node_id)
-            is_named = member is not None and member.incarnation == self.incarnation
+            if member is None:
+                continue
+            is_named = member.incarnation == self.incarnation
             # With etcd, and after a move from etcd, the first members come from a snapshot.
-            is_founded_here = member is not None and configuration.index == 0 < self.snapshot_index
+            is_founded_here = configuration.index == 0 and self.snapshot_index > 0
             if is_founded_here or (is_named and configuration.index <= self.last_applied):
                 return True
         return False

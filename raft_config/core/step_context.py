@@ -84,10 +84,10 @@ class StepContext:
         """Increment `durable_saves`, and put the new count into this step's outgoing messages."""
         self.update(durable_saves=self.state.durable_saves + 1)
         saves = saves_known_to(self.state)
-        for place, effect in enumerate(self.effects):
+        for position, effect in enumerate(self.effects):
             if isinstance(effect, (Send, Reply)):
                 envelope = replace(effect.envelope, saves=saves)
-                self.effects[place] = replace(effect, envelope=envelope)
+                self.effects[position] = replace(effect, envelope=envelope)
 
     # -- time: it affects liveness, never safety
 
@@ -135,16 +135,16 @@ class StepContext:
         """The next batch to send from `start`, within the limits on entries and bytes."""
         if start > self.state.last_log_index:
             return ()
-        most = self.settings.max_batch_entries
+        max_entries = self.settings.max_batch_entries
         if not self.appended or start < self.appended[0].index:
-            found = self.log.entries(
-                start, max_entries=most, max_bytes=self.settings.max_batch_bytes
+            stored = self.log.entries(
+                start, max_entries=max_entries, max_bytes=self.settings.max_batch_bytes
             )
             if self.appended:
-                found = [entry for entry in found if entry.index < self.appended[0].index]
-            return tuple(found)
+                stored = [entry for entry in stored if entry.index < self.appended[0].index]
+            return tuple(stored)
         pending = self.appended[start - self.appended[0].index :]
-        return within_bounds(pending, most, self.settings.max_batch_bytes)
+        return within_bounds(pending, max_entries, self.settings.max_batch_bytes)
 
     def append(self, entries: Sequence[Entry]) -> None:
         """Store consecutive entries, after deleting all from the first one's index onwards."""
@@ -207,11 +207,17 @@ class StepContext:
 
 def contact_of(state: NodeState, now: float) -> float | None:
     """When the node last heard from its leader, or as leader from a majority; else None."""
-    if not isinstance(state.role, Leader):
-        return state.role.heard_at if isinstance(state.role, Follower) and state.leader_id else None
-    progress, members = state.role.progress, state.configuration
-    heard = [progress[voter].contact_at if voter in progress else now for voter in members.voters]
-    return sorted(heard)[-members.majority]
+    role = state.role
+    if isinstance(role, Follower) and role.leader_id:
+        return role.heard_at
+    if not isinstance(role, Leader):
+        return None
+    # The leader has no progress for itself, and is always in contact with itself.
+    contact_times = [
+        role.progress[voter].contact_at if voter in role.progress else now
+        for voter in state.configuration.voters
+    ]
+    return sorted(contact_times)[-state.configuration.majority]
 
 
 def allowed_silence(state: NodeState, settings: RaftSettings, now: float) -> float:
@@ -265,8 +271,10 @@ def envelope_from(
 
 def saves_known_to(state: NodeState) -> dict[str, int]:
     """How many durable saves each member has made, as far as known here: see `fencing`."""
-    own = {state.incarnation: state.durable_saves} if state.incarnation else {}
-    return {**state.peer_saves, **own}
+    saves = {**state.peer_saves}
+    if state.incarnation:
+        saves[state.incarnation] = state.durable_saves
+    return saves
 
 
 def within_bounds(entries: Sequence[Entry], max_entries: int, max_bytes: int) -> tuple[Entry, ...]:

@@ -67,10 +67,12 @@ def handle_timeout_now(context: StepContext, sender: str, message: TimeoutNow) -
 
 def _most_complete_voter(context: StepContext, role: Leader) -> str:
     """The voter with the longest log, or the leader itself if no other voter answers."""
-    candidates = [
-        (progress.match_index, node_id)
-        for node_id, progress in role.progress.items()
-        if node_id in context.state.configuration.voters
-        and context.is_within_silence(progress.contact_at)
-    ]
-    return max(candidates, default=(0, context.state.node_id))[1]
+    voters = context.state.configuration.voters
+    candidates = []
+    for node_id, progress in role.progress.items():
+        if node_id in voters and context.is_within_silence(progress.contact_at):
+            candidates.append((progress.match_index, node_id))
+    if not candidates:
+        return context.state.node_id
+    _match_index, node_id = max(candidates)
+    return node_id

@@ -66,10 +66,13 @@ class MemoryNode:
         self.settings = settings or RaftSettings()
         self.jitter = jitter
         self.listener = listener
-        given = [node_id] if members is None else members() if callable(members) else members
+        if members is None:
+            members = [node_id]
+        elif callable(members):
+            members = members()
         configuration = initial_configuration(
             member if isinstance(member, Member) else Member(member, version=PROTOCOL_VERSION)
-            for member in given
+            for member in members
         )
         deadline = network.now + self.settings.election_timeout_seconds * jitter()
         state = new_node(

@@ -84,7 +84,8 @@ class MemoryStateMachine:
 
     def _forget(self, index: int) -> None:
         if index % TRIMMED_EVERY == 0:
-            kept = set(sorted({record.index for record in self.history})[-HISTORY_ENTRIES:])
+            indexes = sorted({record.index for record in self.history})
+            kept = set(indexes[-HISTORY_ENTRIES:])
             self.history = deque(record for record in self.history if record.index in kept)
             del self.state.plans[:-HISTORY_ENTRIES]
         while self.answered:
@@ -149,7 +150,8 @@ class MemoryLog(LogView):
         base = max(self.base_index, keep_from - 1)
         base_term = self.term_at(base)
         if base_term is None:  # a snapshot that came from the leader, past our own log
-            base, base_term, self.kept = meta.last_included_index, meta.last_included_term, []
+            base, base_term = meta.last_included_index, meta.last_included_term
+            self.kept = []
         else:
             del self.kept[: base - self.base_index]
         self.base_index, self.base_term = base, base_term

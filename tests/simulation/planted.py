@@ -144,7 +144,7 @@ BUGS = [
     Bug(
         "no consistency check before an append",
         commit.agrees_at,
-        "found == term",
+        "our_term == term",
         "index <= context.state.last_log_index",
     ),
     Bug(
@@ -327,8 +327,8 @@ BUGS = [
     Bug(
         "a leader rests before it has applied everything",
         rest._may_rest,
-        "and state.last_applied == state.last_log_index",
-        "",
+        "state.last_applied != state.last_log_index",
+        "False",
         paper_test="tests.core.test_rest:test_leader_that_has_entries_to_apply_stays_awake",
     ),
     Bug(
