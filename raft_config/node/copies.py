@@ -75,7 +75,8 @@ class CopyCheck:
         transport: Transport,
         monotonic: Callable[[], float],
     ) -> None:
-        self._config, self._alias = config, config.database
+        self._config = config
+        self._alias = config.database
         self._storage = storage
         self._transport = transport
         self._monotonic = monotonic
@@ -100,9 +101,9 @@ class CopyCheck:
 
     def require_original(self, state: NodeState | None = None) -> None:
         """Raise CopiedDatabaseError unless this database may act as a member."""
-        found = self.standing(state)
-        if found is not Standing.ORIGINAL:
-            raise CopiedDatabaseError(is_certain=found is Standing.COPY)
+        standing = self.standing(state)
+        if standing is not Standing.ORIGINAL:
+            raise CopiedDatabaseError(is_certain=standing is Standing.COPY)
 
     def standing(self, state: NodeState | None = None, *, may_query: bool = True) -> Standing:
         """Decide by the table in the module's docstring. Passing `state` can save a query."""
@@ -111,9 +112,8 @@ class CopyCheck:
         state = self._storage.load()
         if state is None or self._is_trusted(state):
             return Standing.ORIGINAL
-        may_query = (
-            may_query and not connections[self._alias].in_atomic_block
-        )  # the caller's transaction may hold the lock
+        if may_query and connections[self._alias].in_atomic_block:
+            may_query = False  # the caller's transaction may hold the lock
         follows_etcd = ETCD in state.configuration.voters
         if may_query and not follows_etcd:
             with self._query_lock:  # the other threads wait for the answer
@@ -122,7 +122,9 @@ class CopyCheck:
                 return Standing.ORIGINAL
         home, place = home_of(self._alias), place_of(self._alias)
         if follows_etcd and not home:  # after an upgrade; there is no URL to query
-            home = self._store_home(place) if may_query else place
+            if may_query:
+                self._store_home(place)
+            home = place
         if home == place:
             if may_query:
                 self._assumed = state.incarnation, self._monotonic() + ASSUMED_SECONDS
@@ -155,7 +157,7 @@ class CopyCheck:
         if home_of(self._alias) == ELSEWHERE:
             self.query_again()  # the node may have moved here since
         else:
-            self._settle(state)
+            self._record_proof(state)
 
     def query_again(self, shown_marks: object = None) -> None:
         """Make the next check query the URL, which may answer by now, unless there is a proof.
@@ -181,8 +183,10 @@ class CopyCheck:
 
     def _url_of(self, state: NodeState) -> str:
         """The URL that the members use for this node. A copy's settings may name another."""
-        own = state.configuration.by_id.get(state.node_id)
-        return (own and own.address) or self._config.url
+        member = state.configuration.by_id.get(state.node_id)
+        if member is not None and member.address:
+            return member.address
+        return self._config.url
 
     def _has_proof(self, incarnation: str) -> bool:
         had_proof = bool(incarnation) and incarnation in (self._proven, self._storage.created)
@@ -197,41 +201,44 @@ class CopyCheck:
 
     def _query_if_due(self, state: NodeState) -> None:
         incarnation, due_at = self._next_query
-        if self._is_trusted(state) or (
-            incarnation == state.incarnation and self._monotonic() < due_at
-        ):
+        if self._is_trusted(state):
             return
-        has_mark, due_at = self._find_mark(state), math.inf
+        if incarnation == state.incarnation and self._monotonic() < due_at:
+            return
+        has_mark = self._find_mark(state)
+        due_at = math.inf
         if has_mark:
-            self._settle(state)
+            self._record_proof(state)
         elif has_mark is False:
             self._store_home(ELSEWHERE)
-        elif (home := home_of(self._alias)) != place_of(self._alias):
+        else:
             # Only a database away from home queries again. At home, a web server that hangs would
             # block the driver each time.
-            is_copy = home and self._refused == state.incarnation
-            due_at = math.inf if is_copy else self._monotonic() + QUERY_AGAIN_SECONDS
+            home = home_of(self._alias)
+            if home != place_of(self._alias):
+                is_copy = home and self._refused == state.incarnation
+                due_at = math.inf if is_copy else self._monotonic() + QUERY_AGAIN_SECONDS
         self._next_query = state.incarnation, due_at
 
     def _find_mark(self, state: NodeState) -> bool | None:
         """Write a new mark; return whether the node's URL shows it, or None if it shows none."""
-        url, seconds = self._url_of(state), self._config.rpc_timeout_seconds
+        url = self._url_of(state)
+        seconds = self._config.rpc_timeout_seconds
         try:
             # In a thread: while the caller iterates over a query, its connection cannot commit.
-            mark = query_in_thread(self._alias, lambda: leave_mark(self._alias), None)
+            mark = query_in_thread(self._alias, lambda: leave_mark(self._alias), seconds=None)
             marks = self._transport.call(state.node_id, url, "ping", {}, seconds).get("marks")
         except (RaftConfigError, DatabaseFailure) as error:
             self._refused = state.incarnation if isinstance(error, PeerRejectedError) else ""
             return None
         return None if marks is None else mark in str(marks)
 
-    def _settle(self, state: NodeState) -> None:
+    def _record_proof(self, state: NodeState) -> None:
         place = place_of(self._alias)
         if home_of(self._alias) != place:
             self._store_home(place)
         self._proven = state.incarnation
         self.renew_proof()
 
-    def _store_home(self, home: str) -> str:
-        query_in_thread(self._alias, lambda: set_home(self._alias, home), None)
-        return home
+    def _store_home(self, home: str) -> None:
+        query_in_thread(self._alias, lambda: set_home(self._alias, home), seconds=None)

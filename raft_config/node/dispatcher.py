@@ -158,7 +158,7 @@ class PeerDispatcher:
         if pool is None:
             pool = self._pools[peer] = ThreadPoolExecutor(THREADS_PER_PEER, f"raft-{peer}")
         try:
-            pool.submit(tracing.carried(self._exchange), envelope, base_url)
+            pool.submit(tracing.with_current_trace(self._exchange), envelope, base_url)
         except RuntimeError as error:
             # The pool has queued the message anyway, for a thread that does not exist.
             pool.shutdown(wait=False, cancel_futures=True)
@@ -194,7 +194,8 @@ class PeerDispatcher:
 
     def _note_failure(self, envelope: Envelope, error: PeerError) -> None:
         """Log a refusal once, because an operator has to act. The status reports silent peers."""
-        peer, has_data = envelope.recipient, _has_data(envelope)
+        peer = envelope.recipient
+        has_data = _has_data(envelope)
         instruments.RPC_ERRORS.labels(peer, type(error).__name__).inc()
         is_known = (peer, False) in self._refused or (peer, has_data) in self._refused
         is_new = isinstance(error, PeerRejectedError) and not is_known
@@ -245,7 +246,10 @@ class PeerDispatcher:
         """Wait until there is work; return the replies to step, or None after `close`."""
         with self._changed:
             # The last step may have changed how urgent a reply is, so each is evaluated again.
-            while not self._is_over and all(waits := [*map(self._patience, self._replies)]):
+            while not self._is_over:
+                waits = [self._patience(reply) for reply in self._replies]
+                if not all(waits):  # a reply has to be stepped now
+                    break
                 if waits:
                     self._wake_within(min(waits))
                 if self._seconds_left() == 0:
@@ -262,7 +266,9 @@ class PeerDispatcher:
         return None if self._deadline is None else max(0.0, self._deadline - time.monotonic())
 
     def _send_held(self) -> None:
-        held, self._held, self._deadline = self._held, {}, None
+        held = self._held
+        self._held = {}
+        self._deadline = None
         for envelope, base_url in held.values():
             self._send(envelope, base_url)
 
@@ -276,10 +282,10 @@ class PeerDispatcher:
                 self.step_separately(replies)
                 return
             # A database that restarts or is locked is not a bug, so there is no traceback.
-            is_ours = not is_fault_of_database(error)
-            level = logging.ERROR if is_ours else logging.WARNING
+            is_bug = not is_fault_of_database(error)
+            level = logging.ERROR if is_bug else logging.WARNING
             text = "A reply of node %s could not be stepped: %s"
-            logger.log(level, text, replies[0].sender, error, exc_info=error if is_ours else None)
+            logger.log(level, text, replies[0].sender, error, exc_info=error if is_bug else None)
 
     def step_separately(self, replies: Sequence[Envelope]) -> None:
         """Step replies one by one after their batch failed, so that a bad one loses no others."""

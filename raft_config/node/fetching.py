@@ -101,7 +101,9 @@ class Fetcher:
 
     def _is_late(self) -> bool:
         with self._lock:
-            return any(at + PATIENCE_SECONDS < time.monotonic() for at in self._waiting_since[:1])
+            if not self._waiting_since:
+                return False
+            return self._waiting_since[0] + PATIENCE_SECONDS < time.monotonic()
 
     def _fetch_if_late(self) -> None:
         state = self._node.latest.seen
@@ -113,7 +115,8 @@ class Fetcher:
         if heard_at is not None and abs(self._node.clock() - heard_at) < PATIENCE_SECONDS:
             return
         # A node that has missed the heartbeats no longer knows who leads.
-        for peer in [state.leader_id] if state.leader_id else state.configuration.by_id:
+        peers = [state.leader_id] if state.leader_id else state.configuration.by_id
+        for peer in peers:
             try:
                 if peer != state.node_id and answers_fetch(state, peer):
                     self._fetch_from(peer, state)
@@ -122,12 +125,14 @@ class Fetcher:
 
     def _fetch_from(self, peer: str, state: NodeState) -> None:
         """Poll until the peer has no new message, or no caller in this process is kept waiting."""
-        node, reply, is_news = self._node, b"", True
+        node = self._node
+        reply = b""
+        may_have_more = True
         url = node.addresses.find(peer, state.configuration.by_id[peer].address)
         seconds = node.config.rpc_timeout_seconds
         while node.copies.is_proven(state):
-            found = node.transport.call(peer, url, "fetch", {"reply": reply}, seconds)
-            body = read_reply(Fetched, peer, found).message
+            response = node.transport.call(peer, url, "fetch", {"reply": reply}, seconds)
+            body = read_reply(Fetched, peer, response).message
             if not body:
                 return
             envelope = wire.decode_envelope(body)
@@ -135,10 +140,11 @@ class Fetcher:
             state, effects = node.process(Receive(envelope))
             message = envelope.message
             has_data = not isinstance(message, AppendEntries) or bool(message.entries)
-            if not (has_data or is_news) or not self._is_late():
+            if not (has_data or may_have_more) or not self._is_late():
                 return
             (answer,) = [effect.envelope for effect in effects if isinstance(effect, Reply)]
-            reply, is_news = wire.encode_envelope(answer), has_data
+            reply = wire.encode_envelope(answer)
+            may_have_more = has_data
 
 
 def _require_append(envelope: Envelope, sender: str, recipient: str) -> None:

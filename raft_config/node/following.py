@@ -33,14 +33,14 @@ GONE_SECONDS: Final = 5.0
 
 
 @dataclass(frozen=True, order=True)
-class Elsewhere:
+class PeerProgress:
     """The progress of this node's cluster, as another node or etcd reports it."""
 
     last_applied: int = 0
     has_removed_us: bool = False
 
 
-Source = Callable[[], Elsewhere]
+Source = Callable[[], PeerProgress]
 """Polls one node, or etcd. Raises RaftConfigError, or a database error."""
 
 
@@ -48,7 +48,7 @@ Source = Callable[[], Elsewhere]
 class Contact:
     """The results of polling one source."""
 
-    answer: Elsewhere = Elsewhere()
+    answer: PeerProgress = PeerProgress()
     """The source's most recent answer."""
     answered_at: float = -math.inf
     has_failed: bool = False
@@ -59,7 +59,7 @@ class Contact:
         return self.has_failed and now - self.answered_at >= GONE_SECONDS
 
 
-class Following:
+class PeerProgressPoller:
     """One per process; threads may share it."""
 
     def __init__(
@@ -77,7 +77,7 @@ class Following:
         self._contacts: dict[tuple[str, str], dict[str, Contact]] = {}
         """Keyed by the `NodeState.lineage` at the time of the poll, then by the source's name."""
 
-    def furthest(self, state: NodeState) -> Elsewhere:
+    def furthest(self, state: NodeState) -> PeerProgress:
         """Poll if due; return the most advanced answer, even if its source is silent by now."""
         with self._changed:
             contacts = self._contacts.setdefault(state.lineage, {})
@@ -93,9 +93,9 @@ class Following:
         with self._changed:
             # Otherwise a frozen peer would hold a web worker here during each health check.
             slow = {name for name, contact in contacts.items() if contact.is_slow}
-            left = self._polled_at + WAIT_SECONDS - time.monotonic()
-            self._changed.wait_for(lambda: self._running <= slow, left)
-            return max((contact.answer for contact in contacts.values()), default=Elsewhere())
+            seconds_left = self._polled_at + WAIT_SECONDS - time.monotonic()
+            self._changed.wait_for(lambda: self._running <= slow, seconds_left)
+            return max((contact.answer for contact in contacts.values()), default=PeerProgress())
 
     def has_better_source(self, state: NodeState, version: int) -> bool:
         """Whether a source that still answers is ahead of `version`, or has removed this node.

@@ -20,26 +20,26 @@ MAX_COMMANDS = 100
 MAX_BYTES = 512 * 1024
 """The size limit of a group: it fits into one message, and one transaction of etcd."""
 
-FOR_ALL = (Refusal.NOT_LEADER, Refusal.TRANSFERRING, Refusal.WAKING)
+GROUP_REFUSALS = (Refusal.NOT_LEADER, Refusal.TRANSFERRING, Refusal.WAKING)
 """These refusals do not depend on the commands, so they hold for the whole group."""
 
 
 @dataclass(slots=True, eq=False)
-class _Waiting:
+class _Proposal:
     """One caller's commands, and the result of proposing them."""
 
     commands: tuple[bytes, ...]
     answer: Answered | BaseException | None = None
 
 
-def _as_many_as_fit(waiting: Sequence[_Waiting]) -> int:
+def _as_many_as_fit(waiting: Sequence[_Proposal]) -> int:
     """How many of the first callers fit into one group; at least one."""
     count = size = 0
-    for place, proposal in enumerate(waiting, 1):
+    for number, proposal in enumerate(waiting, 1):
         count += len(proposal.commands)
         size += sum(map(len, proposal.commands))
-        if place > 1 and (count > MAX_COMMANDS or size > MAX_BYTES):
-            return place - 1
+        if number > 1 and (count > MAX_COMMANDS or size > MAX_BYTES):
+            return number - 1
     return len(waiting)
 
 
@@ -50,26 +50,26 @@ class GroupCommit:
         """`append` proposes commands, all or none of them."""
         self._append = append
         self._changed = threading.Condition()
-        self._waiting: list[_Waiting] = []
+        self._waiting: list[_Proposal] = []
         self._is_storing = False
 
     def propose(self, commands: Sequence[bytes]) -> Answered:
         """Append commands, all or none of them. Raises what `append` does."""
-        mine = _Waiting(tuple(commands))
+        proposal = _Proposal(tuple(commands))
         with self._changed:
-            self._waiting.append(mine)
+            self._waiting.append(proposal)
             try:
-                while mine.answer is None:
+                while proposal.answer is None:
                     if self._is_storing:
                         self._changed.wait()
                     else:
                         self._store_next_group()
             finally:
-                if mine in self._waiting:  # this thread was interrupted
-                    self._waiting.remove(mine)
-        if isinstance(mine.answer, BaseException):
-            raise mine.answer
-        return mine.answer
+                if proposal in self._waiting:  # this thread was interrupted
+                    self._waiting.remove(proposal)
+        if isinstance(proposal.answer, BaseException):
+            raise proposal.answer
+        return proposal.answer
 
     def _store_next_group(self) -> None:
         """Called with the lock held. Releases it while storing, so that other threads can queue."""
@@ -87,9 +87,10 @@ class GroupCommit:
             self._is_storing = False
             self._changed.notify_all()
 
-    def _store(self, group: Sequence[_Waiting]) -> None:
-        state, effect = self._append(tuple(command for one in group for command in one.commands))
-        if isinstance(effect, Refused) and effect.refusal not in FOR_ALL and len(group) > 1:
+    def _store(self, group: Sequence[_Proposal]) -> None:
+        commands = tuple(command for proposal in group for command in proposal.commands)
+        state, effect = self._append(commands)
+        if isinstance(effect, Refused) and effect.refusal not in GROUP_REFUSALS and len(group) > 1:
             for proposal in group:  # one command that is too large must not fail the others
                 self._store([proposal])
             return

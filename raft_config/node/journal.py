@@ -22,7 +22,7 @@ from ..core.messages import Rejection
 from ..core.state import NO_CONTACT, UNKNOWN_VERSION, Leader, NodeState
 from ..core.step_context import contact_of
 from ..exceptions import CommandError, ConflictError
-from ..storage.journal_tables import SAMPLE_SECONDS, Measured, Rings
+from ..storage.journal_tables import SAMPLE_SECONDS, JournalTables, Measurements
 from . import instruments
 from .notifications import names_in
 
@@ -45,12 +45,12 @@ class Journal:
     """One per process and node; safe to share between threads."""
 
     def __init__(self, alias: str, clock: Callable[[], float] = time.time) -> None:
-        self.rings = Rings(alias)
+        self.rings = JournalTables(alias)
         self.clock = clock
         self._lock = threading.Lock()
-        self._measured = Measured()
+        self._measured = Measurements()
         self._is_empty = True
-        self._samples: list[tuple[float, Measured]] = []
+        self._samples: list[tuple[float, Measurements]] = []
         """The samples that are not stored yet."""
         self._sampled_at = 0.0
         self._stored_at = 0.0
@@ -83,7 +83,7 @@ class Journal:
                 self.note("leader", term=effect.term, subject=effect.leader_id)
             else:
                 # A node that was down notices long after its last contact.
-                contact_at = before and self._last_full_contact(before)
+                contact_at = self._last_full_contact(before) if before else None
                 self.note("no leader", term=effect.term, detail=str(contact_at or ""))
         elif isinstance(effect, effects.MembershipChanged):
             self._note_members(effect.configuration, term)
@@ -107,7 +107,8 @@ class Journal:
 
     def _note_members(self, configuration: Configuration, term: int) -> None:
         """Store who belongs to the cluster, unless only an address or a database has changed."""
-        if (names := names_in(configuration)) != self._members:
+        names = names_in(configuration)
+        if names != self._members:
             self._members = names
             self.note("members", term=term, detail=names)
 
@@ -129,7 +130,8 @@ class Journal:
         return self.rings.subjects_since("refused", since, Rejection.OTHER_GENERATION.value)
 
     def _note_once(self, kind: str, subject: str, detail: str) -> None:
-        key, now = (kind, subject, detail), self.clock()
+        key = (kind, subject, detail)
+        now = self.clock()
         with self._lock:
             if now < self._repeated.get(key, 0.0):
                 return
@@ -147,11 +149,14 @@ class Journal:
     @contextmanager
     def timed_write(self) -> Iterator[None]:
         """Measure how long a write takes, and whether it fails."""
-        begun, outcome, failed = time.perf_counter(), "applied", False
+        begun = time.perf_counter()
+        outcome = "applied"
+        failed = False
         try:
             yield
         except BaseException as error:
-            outcome, failed = type(error).__name__, not isinstance(error, NOT_FAILED)
+            outcome = type(error).__name__
+            failed = not isinstance(error, NOT_FAILED)
             raise
         finally:
             seconds = time.perf_counter() - begun
@@ -206,14 +211,17 @@ class Journal:
             now = self.clock()
             if not self._is_empty:
                 self._samples.append((now, self._measured))
-                self._measured, self._is_empty, self._sampled_at = Measured(), True, now
+                self._measured = Measurements()
+                self._is_empty = True
+                self._sampled_at = now
             # abs: as in `_is_early`
             is_due = force or abs(now - self._stored_at) >= IDLE_SECONDS
-            if not (
-                is_due or any(sample.writes or sample.late_ticks for _, sample in self._samples)
-            ):
+            is_idle = not any(sample.writes or sample.late_ticks for _, sample in self._samples)
+            if is_idle and not is_due:
                 return
-            samples, self._samples, self._stored_at = self._samples, [], now
+            samples = self._samples
+            self._samples = []
+            self._stored_at = now
         try:
             self.rings.measure(*samples)
         except DatabaseFailure as error:

@@ -53,7 +53,8 @@ class LatestState:
 
     def reload(self, load: Callable[[], Loaded]) -> Loaded:
         """Load the stored state, and remember it for all threads."""
-        before, asked_at = self.seen, self.monotonic()
+        before = self.seen
+        asked_at = self.monotonic()
         state = load()
         if self.seen is before:  # otherwise another thread may have seen a later state
             self.seen, self._seen_at = state, asked_at

@@ -40,7 +40,7 @@ from ..storage import check_command
 from ..storage.local.version_file import version_file_of
 from ..storage.summary import NodeSummary
 from .dispatcher import Transport
-from .following import Following, Source
+from .following import PeerProgressPoller, Source
 from .latest_state import POLL_SECONDS
 from .runtime import BaseNode
 from .upkeep import corrections
@@ -52,24 +52,25 @@ class Node(BaseNode):
     def __init__(self, config: RaftConfig, transport: Transport, **options: Any) -> None:
         super().__init__(config, transport, **options)
         self._scheduled: tuple[tuple[str, str], ScheduledChanges] | None = None
-        self.following = Following(self._sources_of, self.monotonic)
+        self.following = PeerProgressPoller(self._sources_of, self.monotonic)
         self.time_limits = TimeLimits(config.database)
 
     def _scheduled_in(self, state: NodeState) -> ScheduledChanges:
         """This process's cache of the scheduled changes. A restore discards it."""
-        known = self._scheduled
-        if known is None or known[0] != state.lineage:
-            self.storage.recent.follow(state.lineage)
-            known = self._scheduled = (
-                state.lineage,
-                ScheduledChanges(
-                    self.storage.due_times,
-                    at_once=self.config.timing.max_uncommitted_entries,
-                    are_same=self.storage.recent.has_same_schedules,
-                    corrections=partial(corrections, self.config, self.all_speak),
-                ),
-            )
-        return known[1]
+        cached = self._scheduled
+        if cached is not None:
+            lineage, scheduled = cached
+            if lineage == state.lineage:
+                return scheduled
+        self.storage.recent.follow(state.lineage)
+        scheduled = ScheduledChanges(
+            self.storage.due_times,
+            at_once=self.config.timing.max_uncommitted_entries,
+            are_same=self.storage.recent.has_same_schedules,
+            corrections=partial(corrections, self.config, self.all_speak),
+        )
+        self._scheduled = state.lineage, scheduled
+        return scheduled
 
     def _propose_due(
         self, state: NodeState, version: int, append: Callable[[tuple[bytes, ...]], Accepted | None]
@@ -79,7 +80,10 @@ class Node(BaseNode):
         commands = scheduled.due(
             self.clock(), last_applied=state.last_applied, term=state.current_term, version=version
         )
-        if commands and (accepted := append(commands)):
+        if not commands:
+            return
+        accepted = append(commands)
+        if accepted is not None:
             scheduled.note_proposed(accepted.term, accepted.index + len(commands) - 1)
 
     def _check(self, commands: Sequence[bytes]) -> int:
@@ -137,7 +141,9 @@ class Node(BaseNode):
         """
         if state.node_id in state.configuration.removed:
             return state.configuration.index <= state.commit_index
-        event = None if state.leader_id else self.journal.rings.latest_of("removed", "leader")
+        if state.leader_id:
+            return False
+        event = self.journal.rings.latest_of("removed", "leader")
         return event is not None and event.kind == "removed"
 
     def does_work_of_leader(self) -> bool:
@@ -179,12 +185,20 @@ class Node(BaseNode):
 
         If the event makes a leader send other messages, they are sent with its next step.
         """
-        state = self.storage.load_sound()
+        state = self.storage.load_unless_rolled_back()
         if state is None:
-            return self.process(event)[1]
+            _, effects = self.process(event)
+            return effects
         self.copies.require_original(state)
-        log, settings = self.storage.log, self.config.timing
-        return step(state, event, log=log, settings=settings, now=self.clock(), jitter=0.0)[1]
+        _, effects = step(
+            state,
+            event,
+            log=self.storage.log,
+            settings=self.config.timing,
+            now=self.clock(),
+            jitter=0.0,
+        )
+        return effects
 
     def wait_until_applied(self, index: int, timeout_seconds: float) -> bool:
         """Wait until this node has applied `index`; return whether it did in time."""
@@ -209,7 +223,9 @@ class Node(BaseNode):
 
     def require_version(self, version: int) -> None:
         """Raise UnsupportedCommandError unless every node can apply a command of this version."""
-        if version > FIRST_VERSION and (older := self.older_members(version)):
+        if version <= FIRST_VERSION:
+            return
+        if older := self.older_members(version):
             raise unsupported_error(version, older)
 
     def address_of(self, node_id: str) -> str:
@@ -233,8 +249,8 @@ class Node(BaseNode):
 
     def summary(self) -> NodeSummary:
         """The data for a status report. Like `state`, creates the node's row if there is none."""
-        if found := self.storage.summary(self.clock()):
-            return found
+        if summary := self.storage.summary(self.clock()):
+            return summary
         state = self.state
         return self.storage.summary(self.clock()) or NodeSummary(state)
 
@@ -268,7 +284,8 @@ class Node(BaseNode):
             if not as_standby:
                 version_file_of(self.config).note_driven()
                 self.journal.note_tick(now, wait, planned=planned)
-                if (seen := self.latest.seen) and (seen.is_alone or not seen.last_log_index):
+                seen = self.latest.seen
+                if seen and (seen.is_alone or not seen.last_log_index):
                     # The driver may now wait for peers to join, which delays no heartbeat.
                     self.journal.forget_next_tick()
             self.sleep(wait)

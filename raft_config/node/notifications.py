@@ -41,9 +41,9 @@ def announce(sender: type, node_id: str, effect: Effect, *, is_single: bool = Fa
 
     A single site always elects itself, so its election is logged only at the DEBUG level.
     """
-    usual = logging.DEBUG if is_single else logging.INFO
+    usual_level = logging.DEBUG if is_single else logging.INFO
     if isinstance(effect, RoleChanged):
-        level = usual if effect.role in ("leader", "follower") else logging.DEBUG
+        level = usual_level if effect.role in ("leader", "follower") else logging.DEBUG
         facts = {"node": node_id, "term": effect.term}
         logger.log(
             level, "Node %s became %s in term %d", node_id, effect.role, effect.term, extra=facts
@@ -52,7 +52,7 @@ def announce(sender: type, node_id: str, effect: Effect, *, is_single: bool = Fa
     elif isinstance(effect, LeaderChanged):
         leader = effect.leader_id or "nobody"
         facts = {"node": node_id, "term": effect.term}
-        level = logging.DEBUG if leader == node_id else usual  # it has just become leader
+        level = logging.DEBUG if leader == node_id else usual_level  # it has just become leader
         logger.log(level, "Node %s sees %s lead term %d", node_id, leader, effect.term, extra=facts)
         signals.leader_changed.send_robust(sender, leader_id=effect.leader_id, term=effect.term)
     elif isinstance(effect, MembershipChanged):
@@ -76,10 +76,13 @@ class MemberLog:
         """Log what these events have changed, unless it is logged already."""
         members = after.configuration.by_id
         # Log nothing if only a member's URL has changed, or its incarnation has become known.
-        is_other = after.configuration is not before.configuration
-        if is_other and (names := names_in(after.configuration)) != names_in(before.configuration):
-            facts = {"node": after.node_id}
-            logger.info("Node %s: the members are %s", after.node_id, names or "none", extra=facts)
+        if after.configuration is not before.configuration:
+            names = names_in(after.configuration)
+            if names != names_in(before.configuration):
+                facts = {"node": after.node_id}
+                logger.info(
+                    "Node %s: the members are %s", after.node_id, names or "none", extra=facts
+                )
         refused = {
             effect.node_id: effect.reason for effect in effects if isinstance(effect, PeerRejected)
         }

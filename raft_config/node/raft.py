@@ -58,7 +58,7 @@ from . import instruments
 from .copies import Standing
 from .dispatcher import HELD_SECONDS, PeerDispatcher, Transport
 from .fetching import PATIENCE_SECONDS, Fetcher, answers_fetch
-from .following import Elsewhere, Source
+from .following import PeerProgress, Source
 from .group_commit import Answered, GroupCommit
 from .latest_state import FILE_POLL_SECONDS, POLL_SECONDS
 from .node import Node, unsupported_error
@@ -78,17 +78,17 @@ class RaftNode(Node):
     def __init__(self, config: RaftConfig, transport: Transport, **options: Any) -> None:
         super().__init__(config, transport, **options)
         self._reads = LinearizableReads(
-            lambda: self.latest.reload(self._state_to_read_in),
-            self._send,
-            self.monotonic,
-            config.timing.append_retry_seconds,
+            load=lambda: self.latest.reload(self._state_to_read_in),
+            send=self._send,
+            monotonic=self.monotonic,
+            retry_seconds=config.timing.append_retry_seconds,
         )
         self.dispatcher = PeerDispatcher(
             transport,
-            self._step_replies,
-            self._patience,
-            self.addresses.note_failure,
-            self._reads.count_answer,
+            on_replies=self._step_replies,
+            patience=self._patience,
+            on_failure=self.addresses.note_failure,
+            intercept=self._reads.count_answer,
         )
         self._proposals = GroupCommit(lambda commands: self._step_proposal(Propose(commands)))
         self._fetcher = Fetcher(self)
@@ -134,8 +134,8 @@ class RaftNode(Node):
         proposal: dict[str, object] = {"commands": [data]}
         if answers_fetch(self._known_state(), leader_id):
             proposal["is_brief"] = True
-        found = self._call_leader(leader_id, "propose", proposal, timeout_seconds)
-        entry = read_reply(Appended, leader_id, found)
+        reply = self._call_leader(leader_id, "propose", proposal, timeout_seconds)
+        entry = read_reply(Appended, leader_id, reply)
         if entry.is_committed:
             self.apply_commit(ApplyCommit(entry.index, entry.term, entry.generation))
         else:
@@ -152,7 +152,7 @@ class RaftNode(Node):
         """
         url = self.address_of(leader_id)
         call = Call(partial(self.transport.call, leader_id, url, name, payload, seconds))
-        run_in_thread(tracing.carried(call))
+        run_in_thread(tracing.with_current_trace(call))
         while not call.done.wait(POLL_SECONDS):
             if self._known_state().leader_id not in (leader_id, None):
                 raise PeerSilentError(f"Node {leader_id} did not answer, and no longer leads.")
@@ -170,14 +170,16 @@ class RaftNode(Node):
 
     def waiting(self) -> AbstractContextManager[None]:
         seen = self.latest.seen
-        return nullcontext() if seen is not None and seen.is_alone else self._fetcher.waiting()
+        if seen is not None and seen.is_alone:
+            return nullcontext()
+        return self._fetcher.waiting()
 
     def latest_index(self, timeout_seconds: float) -> int:
         leader_id = self.leader_or_self()
         if leader_id == self.node_id:
             return self.read_index(timeout_seconds=timeout_seconds)
-        found = self._call_leader(leader_id, "read_index", {}, timeout_seconds)
-        return read_reply(Position, leader_id, found).index
+        reply = self._call_leader(leader_id, "read_index", {}, timeout_seconds)
+        return read_reply(Position, leader_id, reply).index
 
     def require_leadership(self, timeout_seconds: float) -> None:
         """A follower waits for the next heartbeat, because it may be elected if none comes."""
@@ -203,8 +205,8 @@ class RaftNode(Node):
         def ask(node_id: str) -> tuple[str, ...] | None:
             seconds = self.config.rpc_timeout_seconds
             with suppress(RaftConfigError):
-                found = self.describe_member(node_id, urls[node_id], seconds)
-                return read_reply(Keys, node_id, found).key_ids
+                reply = self.describe_member(node_id, urls[node_id], seconds)
+                return read_reply(Keys, node_id, reply).key_ids
             return None
 
         others = self._known_state().configuration.by_id.keys() - {self.node_id}
@@ -214,13 +216,15 @@ class RaftNode(Node):
             return {node_id: keys for node_id, keys in answers if keys is not None}
 
     def _sources_of(self, state: NodeState) -> dict[str, Source]:
-        def ask(peer: str, agreed_url: str) -> Elsewhere:
-            url, seconds = self.addresses.find(peer, agreed_url), self.config.rpc_timeout_seconds
-            found = read_reply(Reached, peer, self.describe_member(peer, url, seconds))
-            if found.generation != state.configuration.generation:
+        def ask(peer: str, agreed_url: str) -> PeerProgress:
+            url = self.addresses.find(peer, agreed_url)
+            seconds = self.config.rpc_timeout_seconds
+            reached = read_reply(Reached, peer, self.describe_member(peer, url, seconds))
+            if reached.generation != state.configuration.generation:
                 # There is no way to tell which of two clusters has the right values.
-                return Elsewhere()
-            return Elsewhere(found.last_applied, state.node_id not in found.members)
+                return PeerProgress()
+            has_removed_us = state.node_id not in reached.members
+            return PeerProgress(reached.last_applied, has_removed_us)
 
         peers = (peer for peer in state.configuration.members if peer.node_id != state.node_id)
         return {peer.node_id: partial(ask, peer.node_id, peer.address) for peer in peers}
@@ -235,7 +239,8 @@ class RaftNode(Node):
 
     def wake(self) -> None:
         """End the cluster's rest, so that a leader that has died meanwhile is replaced now."""
-        state, connection = self._known_state(), connections[self.config.database]
+        state = self._known_state()
+        connection = connections[self.config.database]
         if (state.is_resting or is_stranded(state)) and not connection.in_atomic_block:
             try:
                 self.process(Wake())
@@ -305,7 +310,8 @@ class RaftNode(Node):
         self._drive_if_alone()
         if version > FIRST_VERSION and version > self._known_state().configuration.agreed_version:
             return self._submit(Propose(tuple(commands), version))
-        return self._accepted(*self._proposals.propose(commands))
+        state, effect = self._proposals.propose(commands)
+        return self._require_accepted(state, effect)
 
     def _wait_for_commands(self, accepted: Accepted, count: int, timeout_seconds: float) -> None:
         begun = time.perf_counter()
@@ -351,7 +357,7 @@ class RaftNode(Node):
         is_too_new = isinstance(effect, Refused) and effect.refusal is Refusal.UNSUPPORTED
         if is_too_new and isinstance(event, Propose):
             raise unsupported_error(event.version, state.configuration.older_than(event.version))
-        return self._accepted(state, effect)
+        return self._require_accepted(state, effect)
 
     def _step_proposal(self, event: Propose | MembershipChange) -> Answered:
         """Step a proposal. After a rest, the leader first waits one round trip for a majority."""
@@ -372,11 +378,12 @@ class RaftNode(Node):
         def is_awake(state: NodeState) -> bool:
             return not is_waking(state, self.config.timing, self.clock())
 
-        return is_awake(self._known_state()) or bool(
-            self.latest.wait_for(is_awake, seconds, poll_seconds=FILE_POLL_SECONDS)
-        )
+        if is_awake(self._known_state()):
+            return True
+        state = self.latest.wait_for(is_awake, seconds, poll_seconds=FILE_POLL_SECONDS)
+        return state is not None
 
-    def _accepted(self, state: NodeState, effect: Accepted | Refused) -> Accepted:
+    def _require_accepted(self, state: NodeState, effect: Accepted | Refused) -> Accepted:
         if isinstance(effect, Refused):
             raise error_for(effect, state.current_term)
         self.copies.renew_proof()  # a leader gets no messages that would renew it
@@ -431,8 +438,9 @@ class RaftNode(Node):
 
     def _after_tick(self, *, as_standby: bool) -> None:
         self.check_reachability()
-        for peer, reason in () if as_standby else self.dispatcher.refusals():
-            self.journal.refused(peer, reason)
+        if not as_standby:
+            for peer, reason in self.dispatcher.refusals():
+                self.journal.refused(peer, reason)
         super()._after_tick(as_standby=as_standby)
 
     def check_reachability(self) -> None:
@@ -443,9 +451,9 @@ class RaftNode(Node):
     def _state_to_read_in(self) -> NodeState:
         """The stored state, even if the caller is in a transaction that shows older rows."""
         try:
-            state = self.storage.load_sound()
+            state = self.storage.load_unless_rolled_back()
         except RolledBackError:
-            state = query_in_thread(self.config.database, self.storage.load_sound)
+            state = query_in_thread(self.config.database, self.storage.load_unless_rolled_back)
         self.copies.require_original(state)
         return state or self.state
 
@@ -479,7 +487,9 @@ class RaftNode(Node):
         if self.copies.standing(state) is not Standing.ORIGINAL:
             return  # a dump was restored since this process last read the row
         member = state.configuration.by_id.get(envelope.recipient)
-        if member is not None and (url := self.addresses.find(member.node_id, member.address)):
+        if member is None:
+            return
+        if url := self.addresses.find(member.node_id, member.address):
             self.dispatcher.post(envelope, url, may_wait=may_wait)
 
 

@@ -70,7 +70,8 @@ class ReachabilityCheck:
             self.allow_leadership(allowed=is_reachable)
 
     def allow_leadership(self, *, allowed: bool) -> None:
-        node, url = self._node, self._node.config.url
+        node = self._node
+        url = self._node.config.url
         if node.state.may_lead == allowed:
             return
         if allowed:
@@ -90,38 +91,41 @@ class ReachabilityCheck:
 
         The ping runs in its own thread, because a web server that hangs must not stop the ticks.
         """
-        found = None
+        is_reachable = None
         if self._ping is not None and self._ping.done():
-            found = self._note(self._ping.result())
+            is_reachable = self._count_ping(self._ping.result())
             self._ping = None
         # While the cluster rests, a URL that answers is called only as often as heartbeats come.
         pause = 0.0 if self._failed else max(0.0, rest_seconds - REACHABLE_SECONDS)
         if self._ping is None and self._node.monotonic() >= self._next_at + pause:
             if self._pinger is None:
                 self._pinger = ThreadPoolExecutor(1, "raft-ping")
-            self._ping = self._pinger.submit(self._answers)
-        return found
+            self._ping = self._pinger.submit(self._ping_own_url)
+        return is_reachable
 
     def close(self) -> None:
         if self._pinger is not None:
             self._pinger.shutdown()
 
-    def _answers(self) -> bool:
-        config, self.marks = self._node.config, None
+    def _ping_own_url(self) -> bool:
+        config = self._node.config
+        self.marks = None
         seconds = config.rpc_timeout_seconds
         try:
-            found = self._node.transport.call(config.node_id, config.url, "ping", {}, seconds)
+            reply = self._node.transport.call(config.node_id, config.url, "ping", {}, seconds)
         except PeerSilentError:
             return version_file_of(config).has_served_within(SERVED_SECONDS)
         except RaftConfigError as error:
             logger.debug("Own URL %s does not answer: %s", config.url, error)
             return False
-        self.marks = found.get("marks")
+        self.marks = reply.get("marks")
         return True
 
-    def _note(self, answers: bool) -> bool | None:  # noqa: FBT001 - the answer itself
+    def _count_ping(self, is_answered: bool) -> bool | None:  # noqa: FBT001 - the answer itself
         """Count failed pings; return whether the URL answers, or None after a single failure."""
-        self._failed = 0 if answers else self._failed + 1
-        interval = REACHABLE_SECONDS if answers else UNREACHABLE_SECONDS
+        self._failed = 0 if is_answered else self._failed + 1
+        interval = REACHABLE_SECONDS if is_answered else UNREACHABLE_SECONDS
         self._next_at = self._node.monotonic() + interval
-        return answers if answers or self._failed >= FAILED_PINGS else None
+        if is_answered or self._failed >= FAILED_PINGS:
+            return is_answered
+        return None

@@ -19,7 +19,7 @@ WIDEN_ROUND_SECONDS = 0.02
 """A round first queries only as many peers as it needs, and the others after this time."""
 
 
-class _Shared:
+class _SharedRound:
     """A round, and the event that its reads wait for."""
 
     def __init__(self, state: NodeState, number: int) -> None:
@@ -47,8 +47,8 @@ class LinearizableReads:
         self._beginning = threading.Lock()
         self._counting = threading.Lock()
         self._begun = 0
-        self._last: _Shared | None = None
-        self._rounds = WeakValueDictionary[str, _Shared]()
+        self._last: _SharedRound | None = None
+        self._rounds = WeakValueDictionary[str, _SharedRound]()
         """The rounds that a read may still wait for, by `read_id`."""
 
     def index(self, timeout_seconds: float) -> int:
@@ -60,7 +60,7 @@ class LinearizableReads:
         shared = self._begin_or_share(timeout_seconds)
         while not shared.is_over.wait(WIDEN_ROUND_SECONDS):
             if self._monotonic() > deadline:
-                raise _too_late()
+                raise _timeout_error()
             # Another read may have just sent the requests.
             if self._monotonic() >= shared.resend_at:
                 self._send_requests(shared, self._retry_seconds)
@@ -82,12 +82,12 @@ class LinearizableReads:
                 shared.is_over.set()
             return not shared.round.is_deposed
 
-    def _begin_or_share(self, timeout_seconds: float) -> _Shared:
+    def _begin_or_share(self, timeout_seconds: float) -> _SharedRound:
         """Return a round that began after this call."""
         known = self._begun
         # Another thread may be beginning a round, and waiting for a slow database.
         if not self._beginning.acquire(timeout=timeout_seconds):
-            raise _too_late()
+            raise _timeout_error()
         try:
             if self._last is not None and self._last.number > known:
                 return self._last
@@ -95,23 +95,23 @@ class LinearizableReads:
         finally:
             self._beginning.release()
 
-    def _begin(self) -> _Shared:
+    def _begin(self) -> _SharedRound:
         if self._last is not None:
             # One round at a time: peers handle few messages at once, and heartbeats need room too.
             self._last.is_over.wait(self._retry_seconds)
         self._begun += 1
-        shared = self._last = _Shared(self._load(), self._begun)
+        shared = self._last = _SharedRound(self._load(), self._begun)
         self._rounds[shared.round.read_id] = shared
         self._send_requests(shared, WIDEN_ROUND_SECONDS)
         if shared.round.is_confirmed:  # there is no peer to query
             shared.is_over.set()
         return shared
 
-    def _send_requests(self, shared: _Shared, patience_seconds: float) -> None:
+    def _send_requests(self, shared: _SharedRound, patience_seconds: float) -> None:
         shared.resend_at = self._monotonic() + patience_seconds
         for envelope in shared.round.requests():
             self._send(envelope, shared.round.state)
 
 
-def _too_late() -> UnavailableError:
+def _timeout_error() -> UnavailableError:
     return UnavailableError(noop("No majority answered in time; try again later."))

@@ -34,7 +34,7 @@ from ..process.queries import query_committed, query_in_thread
 from ..process.refresher import refresher_of
 from ..storage import DatabaseStorage
 from ..storage.database import Performed
-from ..storage.durability import is_likely_durable, shows_old_rows
+from ..storage.durability import is_likely_durable, is_stale_read_error
 from ..storage.local.rollback_detection import rollback_detector_of
 from ..storage.local.version_file import version_file_of
 from ..storage.vendors import WriteFault
@@ -136,18 +136,22 @@ class BaseNode(ABC):
     @property
     def state(self) -> NodeState:
         """The stored state. The node's row is created if there is none."""
-        # Without an event: a tick could found a cluster before the peers have been asked.
-        return self.storage.load() or self.process()[0]
+        state = self.storage.load()
+        if state is None:
+            # Without an event: a tick could found a cluster before the peers have been asked.
+            state, _ = self.process()
+        return state
 
     def _state_to_wait_in(self) -> NodeState:
         """The stored state, also within a transaction or a coroutine. It creates no row."""
         file = version_file_of(self.config)
         published = file.version()
-        state = query_committed(
-            self.config,
-            self.storage.load,
-            lambda state: (state.last_applied if state else 0) >= published,
-        )
+
+        def is_current(state: NodeState | None) -> bool:
+            last_applied = state.last_applied if state else 0
+            return last_applied >= published
+
+        state = query_committed(self.config, self.storage.load, is_current)
         if state is None:
             return self.first_state()
         file.follow(state.incarnation)
@@ -208,7 +212,8 @@ class BaseNode(ABC):
         faster. The clock is read while we hold it, so no event gets a time that is too early.
         """
         with self._transaction_lock:
-            begun, likely_durable = time.perf_counter(), any(map(is_likely_durable, events))
+            begun = time.perf_counter()
+            likely_durable = any(map(is_likely_durable, events))
             perform = partial(
                 self.storage.perform,
                 *events,
@@ -220,7 +225,7 @@ class BaseNode(ABC):
             try:
                 performed = perform()
             except OperationalError as error:
-                if not shows_old_rows(error):
+                if not is_stale_read_error(error):
                     raise
                 # The caller iterates over a query, whose connection cannot write until that ends.
                 performed = query_in_thread(self.config.database, perform, seconds=None)

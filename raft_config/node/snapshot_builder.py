@@ -32,14 +32,15 @@ A peer is silent while it installs a snapshot, and a leader that was replaced ma
 RETRY_SECONDS: Final = 1.0
 RETRY_AFTER_ERROR_SECONDS: Final = 30.0
 
-Found = TypeVar("Found")
+Result = TypeVar("Result")
 
 
 class SnapshotBuilder:
     """One for each process. Only the driver calls it, and no call waits for the work."""
 
     def __init__(self, storage: DatabaseStorage) -> None:
-        self._storage, self._alias = storage, storage.alias
+        self._storage = storage
+        self._alias = storage.alias
         self._next_at = 0.0
         self._delete_at = time.monotonic() + KEPT_SECONDS
         """When to look for an outgoing snapshot to delete; an earlier process may have left one."""
@@ -47,12 +48,12 @@ class SnapshotBuilder:
 
     def serve_peers(self, state: NodeState, now: float) -> None:
         """Make the outgoing snapshot if a peer waits for it; delete it when none needs it."""
-        progress = state.role.progress.values() if isinstance(state.role, Leader) else ()
-        wanted = [
-            peer.snapshot.meta
-            for peer in progress
-            if peer.snapshot and abs(now - peer.contact_at) < KEPT_SECONDS
-        ]
+        wanted: list[SnapshotMeta] = []
+        if isinstance(state.role, Leader):
+            for peer in state.role.progress.values():
+                is_recent = abs(now - peer.contact_at) < KEPT_SECONDS
+                if peer.snapshot and is_recent:
+                    wanted.append(peer.snapshot.meta)
         if wanted:
             self._delete_at = time.monotonic() + KEPT_SECONDS
         if time.monotonic() < self._next_at:
@@ -70,7 +71,7 @@ class SnapshotBuilder:
 
         def work() -> None:
             lease = Lease(self._alias)
-            self._renewing(lease, lambda: deliver(*self._storage.snapshot_to_send()))
+            self._run_with_lease(lease, lambda: deliver(*self._storage.snapshot_to_send()))
             lease.end()
 
         if time.monotonic() >= self._next_at:
@@ -80,9 +81,10 @@ class SnapshotBuilder:
         meta = SendingLog(self._alias).snapshot
         if meta and meta.is_abridged:  # otherwise the next message to the peer begins the transfer
             lease = Lease(self._alias)
-            lease.publish(*self._renewing(lease, self._storage.snapshot_to_send))
+            whole_meta, data = self._run_with_lease(lease, self._storage.snapshot_to_send)
+            lease.publish(whole_meta, data)
 
-    def _renewing(self, lease: Lease, work: Callable[[], Found]) -> Found:
+    def _run_with_lease(self, lease: Lease, work: Callable[[], Result]) -> Result:
         """Run `work` in another thread, whose transaction only reads, and renew the lease here."""
         call = Call(own_connections(self._alias)(work))
         start_thread("raft-query", call)

@@ -52,15 +52,15 @@ def corrections(
 ) -> list[AnyCommand]:
     """The corrections to propose before the due changes, if every member can apply them."""
     machine = DatabaseMachine(config.database)
-    own = State(machine.values([SEAL, MACHINES]))
-    if SEAL in own.values:
+    records = State(machine.values([SEAL, MACHINES]))
+    if SEAL in records.values:
         return []
-    found: list[AnyCommand] = []
+    commands: list[AnyCommand] = []
     note = Note(time.time(), origin=Origin.MAINTENANCE, node=config.node_id)
-    if lost := machine.unlisted_machines(own.used_machines):
-        listed = {MACHINES: json.dumps(sorted([*own.used_machines, *lost]))}
-        expected = {MACHINES: own.index_of(MACHINES)}
-        found.append(Command(uuid.uuid4().hex, listed, expected=expected, note=note))
+    if lost := machine.unlisted_machines(records.used_machines):
+        listed = {MACHINES: json.dumps(sorted([*records.used_machines, *lost]))}
+        expected = {MACHINES: records.index_of(MACHINES)}
+        commands.append(Command(uuid.uuid4().hex, listed, expected=expected, note=note))
     with suppress(ConfigurationError):  # the checks report it, and the driver must keep running
         if due_ids:
             state = machine.touched_by(
@@ -71,15 +71,15 @@ def corrections(
                 for schedule_id in due_ids
                 if schedule_id in state.scheduled
             ]
-            found += ends_while_off(state, due, now)
+            commands += ends_while_off(state, due, now)
         rewrites = list(_rewrites(machine.settings(), note)) if present_names() else []
         if rewrites and all_speak(REWRITE_VERSION):
-            found += rewrites
+            commands += rewrites
     # Drop commands that are too large: a refused one would hold up the scheduled changes.
     # `raft_config stale` keeps reporting what they would have corrected.
     return [
         command
-        for command in found
+        for command in commands
         if len(encode_command(command)) <= config.timing.max_command_bytes
     ]
 
@@ -90,20 +90,25 @@ def ends_while_off(state: State, due: Iterable[Scheduled], now: float) -> Iterat
     The state machine cannot do this itself: nodes of an earlier release must reach the same state.
     """
     names: set[str] = set()
-    for planned in due:
-        if planned.expires_at is not None and planned.expires_at <= now:
+    for change in due:
+        if change.expires_at is not None and change.expires_at <= now:
             # It will not be applied: an approval request, or a temporary value that was missed.
             continue
-        for name in sorted(state.still_wanted(planned).keys() - names):
+        for name in sorted(state.still_wanted(change).keys() - names):
             if not state.is_temporary_while_off(name):
                 continue
-            if (setting := setting_of(name)) and setting.is_flag:
+            setting = setting_of(name)
+            if setting and setting.is_flag:
                 continue
             names.add(name)
-            text, index = state.lasting_text(name), state.index_of(name)
+            text = state.lasting_text(name)
+            index = state.index_of(name)
             note = replace(state.scheduled[index].note, changed_at=now, origin=Origin.EXPIRY)
-            values, reset = ({}, (name,)) if text is None else ({name: text}, ())
-            yield Command(uuid.uuid4().hex, values, reset, {name: index}, note)
+            expected = {name: index}
+            if text is None:
+                yield Command(uuid.uuid4().hex, reset=(name,), expected=expected, note=note)
+            else:
+                yield Command(uuid.uuid4().hex, {name: text}, expected=expected, note=note)
 
 
 def _rewrites(state: State, note: Note) -> Iterator[Rewrite]:
@@ -125,23 +130,24 @@ def _is_temporary(state: State, name: str) -> bool:
 def scheduled_under_former_names(scheduled: Iterable[Scheduled]) -> dict[str, tuple[str, ...]]:
     """Map each setting with a change scheduled under a former name to all its former names."""
     present = present_names()
-    return {
-        present[name]: declared()[present[name]].renamed_from
-        for planned in scheduled
-        for name in planned.values
-        if name in present and present[name] not in planned.values
-    }
+    former_names = {}
+    for change in scheduled:
+        for name in change.values:
+            present_name = present.get(name)
+            if present_name is not None and present_name not in change.values:
+                former_names[present_name] = declared()[present_name].renamed_from
+    return former_names
 
 
 def salted_texts(state: State) -> dict[str, str]:
     """`Rewrite.texts` for the shares of renamed settings that do not name their salt."""
     present = present_names()
     renamed = {**present, **{name: name for name in present.values()}}
-    found = {}
+    texts = {}
     for name, text in state.texts():
         if name not in renamed or not has_conditions(text):
             continue
         with suppress(SchemaError):  # a newer release has written it
             if not salt_in(text) and Conditional(None, parse_cases(text)[2]).has_shares:
-                found[text_key(name, text)] = with_salt(text, declared_salt(renamed[name]))
-    return found
+                texts[text_key(name, text)] = with_salt(text, declared_salt(renamed[name]))
+    return texts

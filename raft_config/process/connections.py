@@ -58,7 +58,8 @@ def own_connection(alias: str) -> Iterator[None]:
 def in_place(connection: BaseDatabaseWrapper) -> Iterator[None]:
     """Use this connection as the current thread's `connections[alias]` within the block."""
     alias = connection.alias
-    before, connections[alias] = connections[alias], connection
+    before = connections[alias]
+    connections[alias] = connection
     try:
         yield
     finally:

@@ -52,13 +52,13 @@ class ForkGate:
     @contextmanager
     def passing(self) -> Iterator[None]:
         """Delay forks during the block, unless it takes longer than `FORK_SECONDS`."""
-        mine = object()
+        ticket = object()
         with self._lock:
-            self._inside.add(mine)
+            self._inside.add(ticket)
         try:
             yield
         finally:
-            self._inside.discard(mine)
+            self._inside.discard(ticket)
 
     def note_exit(self) -> None:
         """Delay forks until the operating system has removed the calling thread.

@@ -66,8 +66,10 @@ class Listener:
                 arrived = list(iter(self._driver.pgconn.notifies, None))
             else:
                 self._driver.poll()
-                arrived, self._driver.notifies[:] = list(self._driver.notifies), []
-        has_heard, self._has_heard = self._has_heard or bool(arrived), False
+                arrived = list(self._driver.notifies)
+                self._driver.notifies[:] = []
+        has_heard = self._has_heard or bool(arrived)
+        self._has_heard = False
         return has_heard
 
     def _note(self, _notification: object) -> None:

@@ -56,7 +56,8 @@ class Loader:
     @property
     def has_latest(self) -> bool:
         """Whether the token is still the one at which the values were loaded."""
-        words, stored = self._file.words, self.stored
+        words = self._file.words
+        stored = self.stored
         return stored is not None and stored.words is words and stored.token == words[TOKEN]
 
     def poll(self, run: RunQuery, timed: Callable[[Callable[[], PollResult]], PollResult]) -> Keep:
@@ -68,17 +69,23 @@ class Loader:
         if written == self._last_write or is_in_memory(connections[self._alias]):
             return self._follow_file
         query = partial(timed, partial(queries.poll_node, self._alias))
-        poll_result = run(query, lambda found: found.identity.version >= published)
+        poll_result = run(query, lambda result: result.identity.version >= published)
 
         def keep() -> None:
-            found, (seen, seen_token) = poll_result.identity, self._seen
-            self.poll_result, self._seen, self._last_write = poll_result, (found, token), written
+            identity = poll_result.identity
+            seen_identity, seen_token = self._seen
+            self.poll_result = poll_result
+            self._seen = identity, token
+            self._last_write = written
             # Compare the whole identity: a restored dump may have the same version but other
             # values.
-            is_unpublished = found != seen and words[TOKEN] == seen_token
-            if is_unpublished or found.version != published == words[VERSION]:
-                words[TOKEN] = changed = new_token()
-                words[VERSION], self._seen = found.version, (found, changed)
+            is_unpublished = identity != seen_identity and words[TOKEN] == seen_token
+            is_version_wrong = identity.version != published and words[VERSION] == published
+            if is_unpublished or is_version_wrong:
+                next_token = new_token()
+                words[TOKEN] = next_token
+                words[VERSION] = identity.version
+                self._seen = identity, next_token
             self._follow_file()
 
         return keep
@@ -95,7 +102,7 @@ class Loader:
         words = self._file.words
         token, published = words[TOKEN], words[VERSION]
         query = partial(queries.stored_settings, self._alias)
-        identity, values = run(query, lambda found: found[0].version >= published)
+        identity, values = run(query, lambda result: result[0].version >= published)
         held = self.stored
         stored = Stored(words, token, identity.version, values, identity.incarnation)
         if held is not None and self._is_step_back(held, identity, run):
@@ -107,14 +114,14 @@ class Loader:
 
         return keep
 
-    def _is_step_back(self, held: Stored, found: Identity, run: RunQuery) -> bool:
+    def _is_step_back(self, held: Stored, loaded: Identity, run: RunQuery) -> bool:
         """Whether a member's database has outdated values, which its cluster is about to replace.
 
         A node that joins again starts empty, and then replays the log. If its processes loaded the
         values meanwhile, a flag that was switched off would be on again.
         """
-        is_same_log = found.incarnation == held.incarnation
-        if not held.version or (is_same_log and found.version >= held.version):
+        is_same_log = loaded.incarnation == held.incarnation
+        if not held.version or (is_same_log and loaded.version >= held.version):
             return False
         from ..storage.node_row import NodeRow, decode_state  # noqa: PLC0415 - it imports models
 
@@ -127,5 +134,7 @@ class Loader:
             return False
         # The node may have caught up only after the values were read. In that case the token has
         # changed again, so they will be reloaded.
-        then = state.with_changes(last_applied=found.version, incarnation=found.incarnation)
-        return is_same_log or not then.has_caught_up
+        state_at_load = state.with_changes(
+            last_applied=loaded.version, incarnation=loaded.incarnation
+        )
+        return is_same_log or not state_at_load.has_caught_up

@@ -26,10 +26,14 @@ class OutageLog:
         if problem is None:
             if self._problems.ends(OUTAGE):
                 logger.warning("This process has the current settings again.")
-        elif (has_values or not _is_before_migrate(problem)) and self._problems.begins(OUTAGE):
+            return
+        if not has_values and _is_before_migrate(problem):
+            return
+        if self._problems.begins(OUTAGE):
             logger.warning(
                 "Cannot load settings from the database. This process uses %s: %s",
-                *("its last values" if has_values else "their defaults", problem),
+                "its last values" if has_values else "their defaults",
+                problem,
                 exc_info=None if isinstance(problem, DatabaseFailure | TimeoutError) else problem,
             )
 

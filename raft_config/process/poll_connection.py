@@ -35,7 +35,7 @@ RENEW_SECONDS = 60.0
 
 SLOW_LOGIN_SECONDS = 0.3
 
-Found = TypeVar("Found")
+Result = TypeVar("Result")
 
 inherited: Final[list[object]] = []
 """Keeps the parent process's connections referenced after a fork. If they were garbage-collected,
@@ -75,7 +75,8 @@ class PollConnection:
 
     def _log_in(self) -> float:
         """Connect; return the seconds that the login took, without the wait in a pooler's queue."""
-        log_in, seconds = self._django.get_new_connection, 0.0
+        log_in = self._django.get_new_connection
+        seconds = 0.0
 
         def timed(parameters: Any) -> Any:
             nonlocal seconds
@@ -104,11 +105,11 @@ class PollConnection:
         return self._is_worth_keeping and self.seconds_left <= 0
 
     @fork_gate.passing()
-    def run(self, query: Callable[[], Found]) -> Found:
+    def run(self, query: Callable[[], Result]) -> Result:
         """Run the query with this connection as `connections[alias]`."""
-        found = run_blocking(in_place(self._django)(query), driver_of(self._django))
+        result = run_blocking(in_place(self._django)(query), driver_of(self._django))
         self._used_at = time.monotonic()
-        return found
+        return result
 
     @fork_gate.passing()
     def close(self) -> None:

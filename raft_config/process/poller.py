@@ -36,7 +36,7 @@ HUNG_SECONDS = 60.0
 BURST_SECONDS: Final = 0.02
 """The minimum interval between two reports of a change."""
 
-Found = TypeVar("Found")
+Result = TypeVar("Result")
 Task = Callable[[RunQuery], None]
 """Runs its queries with the function that it is given. It must not raise."""
 
@@ -46,7 +46,7 @@ task that it is part of."""
 
 
 @dataclass
-class Patience:
+class WaitBudget:
     """How long a caller will still wait."""
 
     seconds: float
@@ -81,40 +81,50 @@ class Poller:
         return True
 
     def _may_replace(self) -> bool:
-        if (last := self._thread) is not None:
+        last = self._thread
+        if last is not None:
             last.stop()
-            self._thread, self._hung = None, [*([] if last.has_answered else self._hung), last]
+            earlier = [] if last.has_answered else self._hung
+            self._thread = None
+            self._hung = [*earlier, last]
         self._hung = [thread for thread in self._hung if not thread.ended.is_set()]
         extra = len(self._hung) - MAX_HUNG
-        return extra < 0 or time.monotonic() >= self._hung[-1].started_at + HUNG_SECONDS * 2**extra
+        if extra < 0:
+            return True
+        delay_seconds: float = HUNG_SECONDS * 2**extra
+        return time.monotonic() >= self._hung[-1].started_at + delay_seconds
 
     def call(
-        self, query: Callable[[], Found], is_current: Callable[[Found], bool], patience: Patience
-    ) -> Call[Found]:
+        self, query: Callable[[], Result], is_current: Callable[[Result], bool], budget: WaitBudget
+    ) -> Call[Result]:
         """Run one query, and wait for it. If it is not done in time, the thread is abandoned."""
         if is_polling.get():
             call = Call(query)
             call()
             return call
         call = Call(lambda run: run(query, is_current))
-        if self.submit(call) and not self.wait(call.done, patience):
-            self.stop()
+        is_submitted = self.submit(call)
+        if is_submitted:
+            is_done = self.wait(call.done, budget)
+            if not is_done:
+                self.stop()
         return call
 
-    def wait(self, done: threading.Event, patience: Patience) -> bool:
-        """Wait for the event, and deduct the time from `patience`; return whether it is set."""
-        while patience.seconds > 0 and not done.is_set():
+    def wait(self, done: threading.Event, budget: WaitBudget) -> bool:
+        """Wait for the event, and deduct the time from `budget`; return whether it is set."""
+        while budget.seconds > 0 and not done.is_set():
             spent = SLICE_SECONDS - wait(done, SLICE_SECONDS)
             thread = self._thread
-            if thread is not None and thread.is_connecting and patience.connect_seconds > 0:
-                patience.connect_seconds -= spent
+            if thread is not None and thread.is_connecting and budget.connect_seconds > 0:
+                budget.connect_seconds -= spent
             else:
-                patience.seconds -= spent
+                budget.seconds -= spent
         return done.is_set()
 
     def stop(self, seconds: float = 0.0) -> None:
         """Make the thread finish its tasks, close its connection and end; wait up to `seconds`."""
-        if (thread := self._thread) is not None:
+        thread = self._thread
+        if thread is not None:
             thread.stop()
             if seconds and not is_polling.get():
                 thread.ended.wait(seconds)
@@ -198,22 +208,24 @@ class PollThread:
     def _idle(self, connection: PollConnection) -> None:
         if connection.listener is None:
             self._woken.wait(connection.seconds_left)
-        elif (pause := connection.reported_at + BURST_SECONDS - time.monotonic()) > 0:
+            return
+        pause = connection.reported_at + BURST_SECONDS - time.monotonic()
+        if pause > 0:
             self._woken.wait(pause)
-        else:
-            try:
-                if connection.listener.wait(connection.seconds_left):
-                    connection.reported_at = time.monotonic()
-                    self._on_change()
-            except DatabaseFailure:  # the next query connects again
-                self._replace_connection(None)
+            return
+        try:
+            if connection.listener.wait(connection.seconds_left):
+                connection.reported_at = time.monotonic()
+                self._on_change()
+        except DatabaseFailure:  # the next query connects again
+            self._replace_connection(None)
 
     def _run_query(
         self,
         kept: PollConnection | None,
-        query: Callable[[], Found],
-        is_current: Callable[[Found], bool],
-    ) -> Found:
+        query: Callable[[], Result],
+        is_current: Callable[[Result], bool],
+    ) -> Result:
         """Run a query, and repeat it on a new connection if the `kept` one fails or is outdated.
 
         `kept` was opened before this task, so it may have been cut, or lead to a lagging server.
@@ -222,8 +234,9 @@ class PollThread:
             return self._connection.run(query)
         if kept is not None and kept is self._connection and not kept.is_stale:
             with suppress(DatabaseFailure):
-                if is_current(found := kept.run(query)):
-                    return found
+                result = kept.run(query)
+                if is_current(result):
+                    return result
         self._replace_connection(None)
         return self._connect().run(query)
 

@@ -17,7 +17,7 @@ from typing import TypeVar
 
 from ..conf import RaftConfig
 from .connections import own_connection, own_connections
-from .poller import Patience
+from .poller import WaitBudget
 from .refresher import refresher_of
 from .site_connection import NeedsPollerError, any_result, run_here
 from .threads import Call, start_thread, wait
@@ -25,12 +25,14 @@ from .threads import Call, start_thread, wait
 THREAD_SECONDS = 2.0
 """How long a caller waits for a query in another thread."""
 
-Found = TypeVar("Found")
+Result = TypeVar("Result")
 
 
 def query_committed(
-    config: RaftConfig, query: Callable[[], Found], is_current: Callable[[Found], bool] = any_result
-) -> Found:
+    config: RaftConfig,
+    query: Callable[[], Result],
+    is_current: Callable[[Result], bool] = any_result,
+) -> Result:
     """Read the node's database, on the caller's connection if that is open and shows every commit.
 
     Raises what the query raises, or TimeoutError.
@@ -38,13 +40,13 @@ def query_committed(
     try:
         return run_here(config.database, query, is_current, may_use_server=True)
     except NeedsPollerError:
-        call = refresher_of(config).poller.call(query, is_current, Patience(THREAD_SECONDS))
+        call = refresher_of(config).poller.call(query, is_current, WaitBudget(THREAD_SECONDS))
     return _result(call, config.database, THREAD_SECONDS)
 
 
 def query_in_thread(
-    alias: str, query: Callable[[], Found], seconds: float | None = THREAD_SECONDS
-) -> Found:
+    alias: str, query: Callable[[], Result], seconds: float | None = THREAD_SECONDS
+) -> Result:
     """Run a query in a new thread, with a new connection that is closed afterwards.
 
     Raises the query's errors, or TimeoutError. With `seconds=None`, only the database's own limits
@@ -62,7 +64,7 @@ def query_in_thread(
     return _result(call, alias, limit)
 
 
-def _result(call: Call[Found], alias: str, seconds: float) -> Found:
+def _result(call: Call[Result], alias: str, seconds: float) -> Result:
     if not call.done.is_set():
         raise TimeoutError(f"The database {alias!r} did not answer within {seconds:g} s.")
     return call.result()

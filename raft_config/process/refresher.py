@@ -42,7 +42,7 @@ from .forks import fork_gate, notice_fork, on_fork
 from .loader import Keep, Loader, Stored
 from .outages import OutageLog
 from .poll_connection import inherited
-from .poller import Patience, Poller, is_polling
+from .poller import Poller, WaitBudget, is_polling
 from .refresher_state import Answering, Attempt, Failing, Silent, State
 from .site_connection import NeedsPollerError, RunQuery, any_result, locks_out_poller, run_here
 from .worker import TURN_SECONDS, Worker
@@ -64,7 +64,7 @@ FROZEN_SECONDS: Final = 0.5
 CLOSE_SECONDS = 0.5
 """How long a fork, or the end of the process, waits for the poller to close its connection."""
 
-Found = TypeVar("Found")
+Result = TypeVar("Result")
 
 
 class Refresher:
@@ -131,13 +131,13 @@ class Refresher:
         """The time since the database last confirmed the values; infinite if it never has."""
         return time.monotonic() - self._loader.confirmed_at
 
-    def query(self, query: Callable[[], Found]) -> Found:
+    def query(self, query: Callable[[], Result]) -> Result:
         """Run a short query the way a read does. Raises its errors, or TimeoutError."""
         self.poll_result()
         if not isinstance(self.state, Silent):
             with suppress(NeedsPollerError):
                 return run_here(self._alias, query, any_result)
-            call = self.poller.call(query, any_result, self._patience())
+            call = self.poller.call(query, any_result, self._wait_budget())
             if call.done.is_set():
                 return call.result()
         raise self._note_silence()
@@ -187,8 +187,8 @@ class Refresher:
         """Return the seconds to sleep. Wake when a poll is due, so that no request waits."""
         if isinstance(self.state, Silent):
             self._refresh(with_values=False, waits=False)
-        left = self.fresh_until - time.monotonic()
-        return left if 0 < left < TURN_SECONDS else TURN_SECONDS
+        seconds_left = self.fresh_until - time.monotonic()
+        return seconds_left if 0 < seconds_left < TURN_SECONDS else TURN_SECONDS
 
     # -- the poller's thread
 
@@ -206,22 +206,23 @@ class Refresher:
             return
         apps.check_models_ready()
         refuse_real_database(self._alias)
-        patience = self._patience()
+        budget = self._wait_budget()
         while attempt := self._attempt_to_wait_for(with_values=with_values):
             if isinstance(self.state, Silent) or not waits:
                 return
-            is_done = self.poller.wait(attempt.done, patience)
+            is_done = self.poller.wait(attempt.done, budget)
             is_recent = attempt.has_counted and attempt.started_at >= asked_at
             is_enough = is_recent and (attempt.with_values or not with_values)
             if is_enough or self._is_current(with_values=with_values):
                 return
-            if not is_done or patience.seconds <= 0:
+            if not is_done or budget.seconds <= 0:
                 break
         self._note_silence()
 
     def _note_retry(self, now: float) -> None:
         with self._lock:
-            if isinstance(state := self.state, Silent):
+            state = self.state
+            if isinstance(state, Silent):
                 self.state = Silent(state.error, now)
                 if now > state.retried_at + FROZEN_SECONDS:
                     self.try_again()
@@ -230,24 +231,26 @@ class Refresher:
         """Whether no query is needed."""
         if time.monotonic() >= self.fresh_until:
             return False
-        token, state = self.file.words[TOKEN], self.state
+        token = self.file.words[TOKEN]
+        state = self.state
         has_failed = isinstance(state, Failing) and state.token == token
         return (not with_values or self._loader.has_latest or has_failed) and token != MOVED
 
-    def _patience(self) -> Patience:
+    def _wait_budget(self) -> WaitBudget:
         """How long a read waits. SQLite gets the long wait: if it is slow, so is the machine."""
         if self._loader.stored is None or self._loader.is_file or is_under_test():
-            return Patience(LONG_WAIT_SECONDS, connect_seconds=0.0)
-        return Patience(WAIT_SECONDS)
+            return WaitBudget(LONG_WAIT_SECONDS, connect_seconds=0.0)
+        return WaitBudget(WAIT_SECONDS)
 
     def _attempt_to_wait_for(self, *, with_values: bool) -> Attempt | None:
         """The running attempt, or a new one; None if too many hang."""
         # Another thread's attempt would deadlock: it needs the caller's lock, and the caller waits.
         holds_lock = locks_out_poller(self._alias)
         with self._lock:
-            state, latest = self.state, self._attempt
+            state = self.state
+            latest = self._attempt
             if latest is not None and not latest.done.is_set() and not holds_lock:
-                limit = GIVE_UP_SECONDS + self._patience().seconds
+                limit = GIVE_UP_SECONDS + self._wait_budget().seconds
                 if time.monotonic() < latest.started_at + limit:
                     return latest
             self._abandon_attempt()
@@ -259,9 +262,9 @@ class Refresher:
             attempt = self._attempt = Attempt(with_values)
         if holds_lock or not isinstance(state, Silent):
             with suppress(NeedsPollerError):
-                self._carry_out(attempt, partial(run_here, self._alias))
+                self._run_attempt(attempt, partial(run_here, self._alias))
                 return attempt
-        if self.poller.submit(partial(self._carry_out, attempt)):
+        if self.poller.submit(partial(self._run_attempt, attempt)):
             return attempt
         attempt.done.set()
         return None
@@ -272,7 +275,7 @@ class Refresher:
         self._attempt = None
 
     def _note_silence(self) -> TimeoutError:
-        error = TimeoutError(f"no answer within {self._patience().seconds:g} s")
+        error = TimeoutError(f"no answer within {self._wait_budget().seconds:g} s")
         with self._lock:
             self.state = Silent(error)
         self._report()
@@ -280,14 +283,15 @@ class Refresher:
 
     # -- the poller's thread, or with SQLite a thread that reads: an attempt
 
-    def _carry_out(self, attempt: Attempt, run: RunQuery) -> None:
-        error, polling = None, is_polling.set(True)
+    def _run_attempt(self, attempt: Attempt, run: RunQuery) -> None:
+        error = None
+        context_token = is_polling.set(True)
         try:
             if not (attempt.has_polled or self._is_current(with_values=False)):
-                self._keep(attempt, self._loader.poll(run, attempt.timed))
+                self._keep_if_latest(attempt, self._loader.poll(run, attempt.timed))
                 attempt.has_polled = True
             if attempt.with_values and not self._loader.has_latest:
-                self._keep(attempt, self._loader.load(run))
+                self._keep_if_latest(attempt, self._loader.load(run))
         except NeedsPollerError:
             raise
         except Exception as raised:  # noqa: BLE001 - no read raises; the log says what is wrong
@@ -296,12 +300,12 @@ class Refresher:
             attempt.done.set()
             raise
         finally:
-            is_polling.reset(polling)
-        self._keep(attempt, partial(self._note_result, attempt, error))
+            is_polling.reset(context_token)
+        self._keep_if_latest(attempt, partial(self._note_result, attempt, error))
         attempt.done.set()
         self._report()
 
-    def _keep(self, attempt: Attempt, keep: Keep) -> None:
+    def _keep_if_latest(self, attempt: Attempt, keep: Keep) -> None:
         with self._lock:
             if attempt is self._attempt:
                 keep()
@@ -320,9 +324,10 @@ class Refresher:
             self.fresh_until = attempt.queried_at + POLL_SECONDS
 
     def _state_after(self, attempt: Attempt, error: Exception | None) -> State:
-        now, patience = time.monotonic(), self._patience()
-        begun_at = min(attempt.queried_at, attempt.started_at + patience.connect_seconds)
-        if isinstance(self.state, Silent) and now >= begun_at + patience.seconds:
+        now = time.monotonic()
+        budget = self._wait_budget()
+        begun_at = min(attempt.queried_at, attempt.started_at + budget.connect_seconds)
+        if isinstance(self.state, Silent) and now >= begun_at + budget.seconds:
             return self.state  # a late answer is not a reason to let reads wait again
         if error is None:
             return Answering()

@@ -8,7 +8,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Final, TypeVar
 
-Found = TypeVar("Found")
+Result = TypeVar("Result")
 
 
 class Answering:
@@ -53,6 +53,6 @@ class Attempt:
         self.queried_at = self.started_at
         """When its poll was sent, which is later if it had to connect first."""
 
-    def timed(self, query: Callable[[], Found]) -> Found:
+    def timed(self, query: Callable[[], Result]) -> Result:
         self.queried_at = time.monotonic()
         return query()

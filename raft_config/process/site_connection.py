@@ -12,15 +12,15 @@ from ..compat import is_under_test
 from ..storage.local.files import is_in_memory
 from ..storage.vendors import vendor_class
 
-Found = TypeVar("Found")
+Result = TypeVar("Result")
 
 
 class RunQuery(Protocol):
     """Runs a query. `is_current` returns False for a result that is known to be out of date."""
 
     def __call__(
-        self, query: Callable[[], Found], is_current: Callable[[Found], bool]
-    ) -> Found: ...
+        self, query: Callable[[], Result], is_current: Callable[[Result], bool]
+    ) -> Result: ...
 
 
 class NeedsPollerError(Exception):
@@ -29,11 +29,11 @@ class NeedsPollerError(Exception):
 
 def run_here(
     alias: str,
-    query: Callable[[], Found],
-    is_current: Callable[[Found], bool],
+    query: Callable[[], Result],
+    is_current: Callable[[Result], bool],
     *,
     may_use_server: bool = False,
-) -> Found:
+) -> Result:
     """Run the query on the caller's connection, or raise NeedsPollerError.
 
     It never opens a connection for the site, except in a test, where the caller's connection is how
@@ -52,12 +52,12 @@ def run_here(
     if connection.in_atomic_block and not locks_out_poller(alias):
         raise NeedsPollerError
     try:
-        found = query()
+        result = query()
     except SynchronousOnlyOperation:
         raise NeedsPollerError from None
-    if not (is_current(found) or is_in_memory(connection)):
+    if not (is_current(result) or is_in_memory(connection)):
         raise NeedsPollerError
-    return found
+    return result
 
 
 def locks_out_poller(alias: str) -> bool:
@@ -68,5 +68,5 @@ def locks_out_poller(alias: str) -> bool:
     return vendor_class(connection)(connection).locks_out_readers()
 
 
-def any_result(_found: object) -> bool:
+def any_result(_result: object) -> bool:
     return True

@@ -14,7 +14,7 @@ from .forks import fork_gate, is_about_to_fork
 
 SLICE_SECONDS: Final = 0.05
 
-Found = TypeVar("Found")
+Result = TypeVar("Result")
 
 
 def start_thread(name: str, target: Callable[..., object], *arguments: object) -> threading.Thread:
@@ -31,7 +31,7 @@ def start_thread(name: str, target: Callable[..., object], *arguments: object) -
             if not has_green_threads():  # the OS thread outlives a green thread
                 fork_gate.note_exit()
 
-    thread = threading.Thread(None, run, name, daemon=True)
+    thread = threading.Thread(target=run, name=name, daemon=True)
     Context().run(thread.start)
     return thread
 
@@ -82,27 +82,27 @@ def run_in_thread(call: Callable[[], object]) -> None:
         call()
 
 
-class Call(Generic[Found]):
+class Call(Generic[Result]):
     """A function call for another thread to make, which keeps the result or the error."""
 
-    def __init__(self, call: Callable[..., Found]) -> None:
+    def __init__(self, call: Callable[..., Result]) -> None:
         self.done = threading.Event()
         self._call = call
-        self._found: list[Found] = []
-        self._failed: list[BaseException] = []
+        self._results: list[Result] = []
+        self._errors: list[BaseException] = []
 
     def __call__(self, *arguments: object) -> None:
         try:
-            self._found.append(self._call(*arguments))
+            self._results.append(self._call(*arguments))
         except (Exception, SystemExit) as error:  # noqa: BLE001 - `result` raises it
-            self._failed.append(error)
+            self._errors.append(error)
         finally:
             self.done.set()
 
-    def result(self) -> Found:
-        if self._failed:
-            raise self._failed[0]
-        return self._found[0]
+    def result(self) -> Result:
+        if self._errors:
+            raise self._errors[0]
+        return self._results[0]
 
 
 def wait(done: threading.Event, seconds: float) -> float:
@@ -118,7 +118,7 @@ def wait(done: threading.Event, seconds: float) -> float:
     return seconds
 
 
-def run_blocking(call: Callable[[], Found], driver: str) -> Found:
+def run_blocking(call: Callable[[], Result], driver: str) -> Result:
     """Make a call that may wait in this database driver, without stopping gevent's other threads.
 
     Under gevent, threads are greenlets, and a driver that waits in C blocks all of them. So the

@@ -48,7 +48,7 @@ IDLE_SECONDS = 60.0
 EXIT_SECONDS: Final = 300.0
 """How long an exit waits for `delaying_exit`, if the web server does not kill the process first."""
 
-Found = TypeVar("Found")
+Result = TypeVar("Result")
 Inbox = queue.Queue[Call[Any]]
 
 _awaited_at_exit: Final[set[threading.Event]] = set()
@@ -98,7 +98,7 @@ class TimeLimits:
         self._idle: list[Inbox] = []
         """The inboxes of idle threads. The last one gets the next call, so spare threads end."""
 
-    def run(self, kind: str, work: Callable[[], Found], seconds: float) -> Found:
+    def run(self, kind: str, work: Callable[[], Result], seconds: float) -> Result:
         """Return the result of `work`. Raises what it raises, or OverdueError.
 
         If no thread can be started, it runs here, with no time limit.
@@ -107,7 +107,7 @@ class TimeLimits:
             return work()
         # With the caller's context, its queries belong to the trace of the request.
         context = copy_context()
-        call = Call(lambda inbox: context.run(self._carry_out, work, inbox))
+        call = Call(lambda inbox: context.run(self._run_call, work, inbox))
         with self._lock:
             overdue = self._overdue.setdefault(kind, OverdueCalls())
             seconds = overdue.patience(seconds)
@@ -133,7 +133,7 @@ class TimeLimits:
                 call(inbox)
                 call = self._next_call(inbox)
 
-    def _carry_out(self, work: Callable[[], Found], inbox: Inbox) -> Found:
+    def _run_call(self, work: Callable[[], Result], inbox: Inbox) -> Result:
         """Treat the connections as Django does around a request, and then accept the next call."""
         try:
             close_old_connections()

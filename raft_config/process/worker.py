@@ -36,13 +36,13 @@ class Worker:
         self._woken = threading.Event()
         self._is_needed = is_needed
         self._lock = threading.RLock()
-        self._turns: object = None
+        self._thread_token: object = None
         """Identifies the thread that should run. Not a thread id, which gevent may change."""
         self._problems = OngoingProblems()
 
     @property
     def is_running(self) -> bool:
-        return self._turns is not None
+        return self._thread_token is not None
 
     def add(self, job: Job, delay_seconds: float = 0.0) -> None:
         """Call `job` on every turn, also in a forked child. An idle job should return at once."""
@@ -57,22 +57,24 @@ class Worker:
         with self._lock:
             if self.is_running or is_under_test() or is_about_to_fork():
                 return
-            self._turns = turns = object()
+            self._thread_token = token = object()
         try:
-            spawn("raft-watch", self._run, turns, delay_seconds)
+            spawn("raft-watch", self._run, token, delay_seconds)
         except RuntimeError as error:  # the process is ending, or has reached its limit
-            self._turns = None
+            self._thread_token = None
             logger.debug("The thread of this process cannot be started: %s", error)
 
     def restart(self) -> None:
         """Replace the thread, if there is one. The old one ends after its turn."""
         if self.is_running:
-            self._turns = None
+            self._thread_token = None
             self.start(TURN_SECONDS)
 
     def start_again(self, delay_seconds: float) -> None:
         """Start over in a forked child, which has none of its parent's threads."""
-        self._lock, self._turns, self._problems = threading.RLock(), None, OngoingProblems()
+        self._lock = threading.RLock()
+        self._thread_token = None
+        self._problems = OngoingProblems()
         self._woken = threading.Event()
         if self.jobs:
             self.start(delay_seconds)
@@ -83,12 +85,13 @@ class Worker:
 
     def stop(self) -> None:
         """Make the thread end after this turn, and remove all jobs."""
-        self._turns, self.jobs = None, {}
+        self._thread_token = None
+        self.jobs = {}
 
-    def _run(self, turns: object, delay_seconds: float) -> None:
+    def _run(self, token: object, delay_seconds: float) -> None:
         time.sleep(delay_seconds)
         self._woken = woken = threading.Event()  # gevent may have patched the class since
-        while self._goes_on(turns):
+        while self._should_continue(token):
             woken.clear()
             for job, begins_at in [*self.jobs.items()]:
                 if time.monotonic() >= begins_at:
@@ -97,12 +100,14 @@ class Worker:
                 time.sleep(TURN_SECONDS)
             self._problems.note_success()
 
-    def _goes_on(self, turns: object) -> bool:
+    def _should_continue(self, token: object) -> bool:
         with self._lock:
+            if self._thread_token is not token:
+                return False
             # The thread may have been started before the tests, by a module that imports wsgi.py.
-            if self._turns is turns and (is_under_test() or not (self.jobs or self._is_needed())):
-                self._turns = None
-            return self._turns is turns
+            if is_under_test() or not (self.jobs or self._is_needed()):
+                self._thread_token = None
+            return self._thread_token is token
 
     def _call(self, job: Callable[[], object]) -> bool:
         try:

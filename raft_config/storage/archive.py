@@ -19,7 +19,15 @@ from ..state_machine import Plan, Record
 from ..state_machine.snapshot import NO_END, ArchiveSink
 from .machines import file_contents
 from .queries import Table, batches, execute, name_of, select, vendor_of
-from .rows import CHANGES, PLANS, RECORD_COLUMNS, plan_of, plan_row, record_of, record_row
+from .rows import (
+    CHANGES,
+    PLANS,
+    RECORD_COLUMNS,
+    plan_from_row,
+    plan_row,
+    record_from_row,
+    record_row,
+)
 from .vendors import Row
 
 PAGE_BYTES: Final = 1024 * 1024
@@ -42,13 +50,14 @@ _RANGE: Final = 'WHERE "index" > %(after)s AND "index" <= %(through)s'
 def history(alias: str, after: int = 0, through: int = NO_END) -> Iterator[Record]:
     """Yield the records with `after` < index <= `through`, in the order they were made."""
     for page in _pages(alias, _NUMBERED, after, through):
-        yield from (record_of(row[:-1]) for row in sorted(page, key=itemgetter(0, -1)))
+        for row in sorted(page, key=itemgetter(0, -1)):  # by index, then by id
+            yield record_from_row(row[:-1])
 
 
 def plans(alias: str) -> Iterator[Plan]:
     """Yield the history of scheduled changes and their cancellations, in log order."""
     for page in _pages(alias, PLANS, 0, NO_END):
-        yield from map(plan_of, sorted(page, key=itemgetter(0)))
+        yield from map(plan_from_row, sorted(page, key=itemgetter(0)))
 
 
 def is_larger_than(alias: str, size_bytes: int) -> bool:
@@ -63,14 +72,17 @@ def _sizes(alias: str, table: Table, after: int, through: int) -> Iterator[Row]:
     """Yield (index, size in bytes) for the rows in this range, ordered by index."""
     size_of = vendor_of(alias).size_of
     size = " + ".join(f"COALESCE({size_of.format(column)}, 0)" for column in _TEXTS[table])
-    rows = f"FROM {table.name} {_RANGE}"
-    each = f'SELECT "index", {size} + {ROW_BYTES} {rows} ORDER BY "index" LIMIT {PAGE_ROWS}'
-    total = f"SELECT SUM({size} + {ROW_BYTES}) {rows}"
-    while found := select(alias, each, {"after": after, "through": through}):
-        after = found[-1][0]
-        yield from (row for row in found if row[0] < after)
+    source = f"FROM {table.name} {_RANGE}"
+    sizes_query = (
+        f'SELECT "index", {size} + {ROW_BYTES} {source} ORDER BY "index" LIMIT {PAGE_ROWS}'
+    )
+    total_query = f"SELECT SUM({size} + {ROW_BYTES}) {source}"
+    while page := select(alias, sizes_query, {"after": after, "through": through}):
+        after = page[-1][0]
+        yield from (row for row in page if row[0] < after)
         # The limit may have cut off rows of the last entry.
-        yield after, int(select(alias, total, {"after": after - 1, "through": after})[0][0])
+        totals = select(alias, total_query, {"after": after - 1, "through": after})
+        yield after, int(totals[0][0])
 
 
 def _pages(alias: str, table: Table, after: int, through: int) -> Iterator[list[Row]]:
@@ -80,11 +92,13 @@ def _pages(alias: str, table: Table, after: int, through: int) -> Iterator[list[
     poolers do not support cursors.
     """
     total = 0
-    for index, size in chain(_sizes(alias, table, after, through), [(through, PAGE_BYTES)]):
+    end_of_last_page = (through, PAGE_BYTES)
+    for index, size in chain(_sizes(alias, table, after, through), [end_of_last_page]):
         total += size
         if total >= PAGE_BYTES:
             yield select(alias, f"{table.select} {_RANGE}", {"after": after, "through": index})
-            after, total = index, 0
+            after = index
+            total = 0
 
 
 def forget_after(alias: str, index: int) -> None:
@@ -104,19 +118,20 @@ def add_checksum(checksums: Checksums, record: Record) -> int:
     """
     _index, name, old, new, changed_at, *note = record_row(record)
     texts = (name, old, new, float(changed_at).hex(), *note)
-    data = "\0".join("\1" if text is None else text for text in texts).encode(errors="replace")
+    joined = "\0".join("\1" if text is None else text for text in texts)
+    data = joined.encode(errors="replace")
     checksums[record.index] = checksums.get(record.index, 0) + zlib.crc32(data)
     return len(data) + ROW_BYTES
 
 
 def checksums_of(records: Iterable[Record], max_bytes: float = math.inf) -> Checksums:
     """Return the checksums by index, stopping after the entry that reaches `max_bytes`."""
-    found: Checksums = {}
+    checksums: Checksums = {}
     for record in records:
-        if max_bytes <= 0 and record.index not in found:
+        if max_bytes <= 0 and record.index not in checksums:
             break
-        max_bytes -= add_checksum(found, record)
-    return found
+        max_bytes -= add_checksum(checksums, record)
+    return checksums
 
 
 class ArchiveWriter(ArchiveSink):

@@ -58,7 +58,9 @@ class Bucket(NamedTuple):
 
 def bucket_count(chance: int) -> int:
     """The number of buckets for a value that visitors get with this chance."""
-    return round(chance * max(BUCKETS / CERTAIN, FEWEST_BUCKETS / min(chance, CERTAIN - chance)))
+    rarer_chance = min(chance, CERTAIN - chance)
+    buckets_per_millionth = max(BUCKETS / CERTAIN, FEWEST_BUCKETS / rarer_chance)
+    return round(chance * buckets_per_millionth)
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,9 +85,10 @@ class Group:
     @classmethod
     def of(cls, buckets: Collection[Bucket]) -> Group:
         """The sum of these counts."""
-        requests, failed = sum(b.requests for b in buckets), sum(b.failed for b in buckets)
         return cls(
-            requests, failed, _merged(bucket for bucket in buckets if bucket.number < BUCKETS)
+            requests=sum(bucket.requests for bucket in buckets),
+            failed=sum(bucket.failed for bucket in buckets),
+            rows=_merged(bucket for bucket in buckets if bucket.number < BUCKETS),
         )
 
     @property
@@ -100,32 +103,36 @@ class Group:
         return replace(self, rows=self.client_rows, client_rows=None)
 
     def __add__(self, other: Group) -> Group:
-        is_by_id = self.client_rows is None and other.client_rows is None
+        client_rows = None
+        if self.client_rows is not None or other.client_rows is not None:
+            client_rows = _merged(chain(self.by_client.rows, other.by_client.rows))
         return Group(
-            self.requests + other.requests,
-            self.failed + other.failed,
-            _merged(chain(self.rows, other.rows)),
-            {**self.unanswered, **other.unanswered},
-            None if is_by_id else _merged(chain(self.by_client.rows, other.by_client.rows)),
+            requests=self.requests + other.requests,
+            failed=self.failed + other.failed,
+            rows=_merged(chain(self.rows, other.rows)),
+            unanswered={**self.unanswered, **other.unanswered},
+            client_rows=client_rows,
         )
 
     def settled(self, now: float, answered: Collection[str] = ()) -> Group:
         """Drop the `answered` requests from `unanswered`, and count the overdue ones as failed."""
         if not self.unanswered:
             return self
-        left = {key: row for key, row in self.unanswered.items() if key not in answered}
-        lost = [Bucket(*row[1:]) for row in left.values() if row[0] <= now]
-        running = {key: row for key, row in left.items() if row[0] > now}
-        return replace(self, unanswered=running) + Group.of(lost)
+        remaining = {key: row for key, row in self.unanswered.items() if key not in answered}
+        overdue = [Bucket(*row[1:]) for row in remaining.values() if row[0] <= now]
+        running = {key: row for key, row in remaining.items() if row[0] > now}
+        return replace(self, unanswered=running) + Group.of(overdue)
 
 
 def _merged(rows: Iterable[Row]) -> tuple[Row, ...]:
     """Merge the rows that belong to the same bucket."""
     merged: dict[Row, Row] = {}
     for row in rows:
-        key = row[:2]
+        key = row[:2]  # chance and number
         if known := merged.get(key):
-            merged[key] = (*key, min(known[2], row[2]), *map(add, known[3:], row[3:]))
+            lowest_mark = min(known[2], row[2])
+            sums = map(add, known[3:], row[3:])
+            merged[key] = (*key, lowest_mark, *sums)
         else:
             merged[key] = row
     return tuple(sorted(merged.values()))
@@ -159,9 +166,10 @@ class Tally:
 
     def is_close_to(self, earlier: Tally) -> bool:
         """Whether no sum has grown by more than 5% since `earlier`."""
-        return earlier.is_for(self.rollout, self.step) and all(
-            now <= 1.05 * then for now, then in zip(self._sums(), earlier._sums(), strict=True)
-        )
+        if not earlier.is_for(self.rollout, self.step):
+            return False
+        pairs = zip(self._sums(), earlier._sums(), strict=True)
+        return all(new_sum <= 1.05 * old_sum for new_sum, old_sum in pairs)
 
     def _sums(self) -> Iterator[int]:
         for group in (self.new, self.old):

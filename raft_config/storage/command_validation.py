@@ -94,7 +94,8 @@ def refuse_own_records(command: AnyCommand) -> None:
 
 
 def _check_update(command: Command) -> None:
-    values, expected = command.values, command.expected
+    values = command.values
+    expected = command.expected
     if not isinstance(values, dict) or not isinstance(expected, dict):
         raise InvalidCommandError("The command's values and expectations must be objects.")
     _check_names((*values, *command.reset, *expected))
@@ -179,13 +180,15 @@ def _check_rewrite(command: Rewrite) -> None:
 
 
 def _check_request(command: FileRequest) -> None:
-    texts, encoded = command.texts, command.encoded_command
+    texts = command.texts
+    encoded = command.encoded_command
     _check_texts([encoded])
     _check_instant(command.deadline)
     is_change = isinstance(check_command(encoded.encode()), Command | CancelSchedule)
     if not is_change or not isinstance(texts, dict) or any(map(is_internal, texts)):
         raise InvalidCommandError("A request must hold a change of settings.")
-    _check_update(Command("", {n: t or "" for n, t in texts.items()}, expected=command.expected))
+    values = {name: text or "" for name, text in texts.items()}
+    _check_update(Command("", values, expected=command.expected))
     requested = ChangeRequest(0, texts, encoded, command.deadline, command.note).command
     if isinstance(requested, Command):
         _check_update(requested)

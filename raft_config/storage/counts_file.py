@@ -43,8 +43,8 @@ def database_of_counts(alias: str, *, for_writing: bool) -> Iterator[str]:
         yield alias
         return
     options = {"transaction_mode": "IMMEDIATE", "timeout": LOCK_TIMEOUT_SECONDS}
-    own = {"NAME": str(path), "OPTIONS": options, "AUTOCOMMIT": True}
-    with closing(DatabaseWrapper(vendor.connection.settings_dict | own, ALIAS)) as connection:
+    overrides = {"NAME": str(path), "OPTIONS": options, "AUTOCOMMIT": True}
+    with closing(DatabaseWrapper(vendor.connection.settings_dict | overrides, ALIAS)) as connection:
         connections[ALIAS] = connection
         try:
             if not exists:

@@ -88,7 +88,7 @@ Performed = tuple[NodeState, NodeState, list[Effect]]
 """The state before the events, the state after them, and the effects that may now be sent."""
 
 
-def _suffix_of(place: str) -> str:
+def _incarnation_suffix(place: str) -> str:
     """Return the suffix for an incarnation that was created in a database copy at `place`."""
     return sha256(place.encode()).hexdigest()[:8]
 
@@ -177,34 +177,35 @@ class DatabaseStorage:
         Raises DurabilityNeededError if they need a flush and `flush` is False.
         """
         with node_transaction(self.alias, durable=True, flush=flush):
-            stored = self._begin(will_flush=flush)
+            transaction = self._begin(will_flush=flush)
             self.writes.note_lock_taken()
-            before, effects = stored.state, list[Effect]()
+            before = transaction.state
+            effects: list[Effect] = []
             for event in events:
                 effects += pipeline.perform(
-                    stored, event, settings=settings, now=now, jitter=jitter
+                    transaction, event, settings=settings, now=now, jitter=jitter
                 )
-            stored.end()
+            transaction.end()
         # Check the flush before any message that depends on this commit is sent.
         if flush:
             self._flushes.ensure_flushed()
-        state = stored.state
+        state = transaction.state
         if state is not before:
             self.writes.note_stored(is_durable=state.durable_saves > before.durable_saves)
         self._rollback_detector.record(
             state.incarnation, state.durable_saves, is_alone=state.is_alone
         )
         self.recent.follow(state.lineage)
-        self.recent.note(stored.machine, before.last_applied, state.last_applied)
-        self._row.remember(stored.row, state, stored.log.tail)
+        self.recent.note(transaction.machine, before.last_applied, state.last_applied)
+        self._row.remember(transaction.row, state, transaction.log.tail)
         return before, state, effects
 
     def halt(self, reason: str) -> None:
         """Store why this release cannot apply what the cluster has agreed on."""
         with node_transaction(self.alias, durable=True):
-            stored = self._begin(will_flush=True)
-            stored.note_halt(reason)
-            stored.end()
+            transaction = self._begin(will_flush=True)
+            transaction.note_halt(reason)
+            transaction.end()
         self._flushes.ensure_flushed()
 
     def _begin(self, *, will_flush: bool) -> Transaction:
@@ -215,7 +216,7 @@ class DatabaseStorage:
             if error is None and not self._is_new_copy(row):
                 may_compact = time.monotonic() >= self._compact_at
                 return Transaction(self._row, row, will_flush=will_flush, may_compact=may_compact)
-            if error is not None and not self._may_begin_again(row):
+            if error is not None and not self._may_continue_from_copy(row):
                 raise error  # the node may have forgotten its vote
         if not will_flush:
             raise DurabilityNeededError
@@ -240,7 +241,7 @@ class DatabaseStorage:
             return None
         return RolledBackError(row["node_id"], row["durable_saves"], known)
 
-    def _may_begin_again(self, row: Columns) -> bool:
+    def _may_continue_from_copy(self, row: Columns) -> bool:
         """Whether no other node can rely on this one, because it was and is the only member."""
         is_alone = decode_configuration(row["configuration"]).is_only_member(row["node_id"])
         return is_alone and self._rollback_detector.was_alone(row["incarnation"])
@@ -256,7 +257,8 @@ class DatabaseStorage:
             return False  # a SQLite file has a saves file of its own
         if decode_configuration(row["configuration"]).is_only_member(row["node_id"]):
             place = place_of(self.alias)
-            if row["home"] not in ("", place) and not incarnation.endswith(_suffix_of(place)):
+            is_away_from_home = row["home"] not in ("", place)
+            if is_away_from_home and not incarnation.endswith(_incarnation_suffix(place)):
                 return True
         self._own_incarnation = incarnation
         return False
@@ -269,7 +271,7 @@ class DatabaseStorage:
                 "so it continues from there; later changes are lost.",
                 row["node_id"],
             )
-        suffix = _suffix_of(place_of(self.alias))
+        suffix = _incarnation_suffix(place_of(self.alias))
         columns = {"incarnation": uuid.uuid4().hex[len(suffix) :] + suffix}
         self._row.update(columns)
         return row | columns
@@ -279,7 +281,7 @@ class DatabaseStorage:
     ) -> tuple[Columns | None, RolledBackError | None]:
         """Read columns without the lock. Also return an error if the database is an older copy."""
         row = self._row.read_committed(columns)
-        if row is None or self._rollback_in(row) is None or self._may_begin_again(row):
+        if row is None or self._rollback_in(row) is None or self._may_continue_from_copy(row):
             return row, None
         # Another process may have saved since the row was read, so read it again to be sure.
         incarnation = row["incarnation"]
@@ -301,7 +303,7 @@ class DatabaseStorage:
         """The `home` column of the row that this process read last. Makes no query."""
         return self._row.last_home
 
-    def load_sound(self) -> NodeState | None:
+    def load_unless_rolled_back(self) -> NodeState | None:
         """The state to send messages from. Raises RolledBackError if this is an older copy."""
         row, error = self._read_checked(LOCKED_COLUMNS)
         if error is not None:
@@ -321,7 +323,9 @@ class DatabaseStorage:
         if columns is None:
             return None
         row = {name: columns[name] for name in LOCKED_COLUMNS}
-        rollback = self._rollback_in(row) and self.rolled_back()  # which reads again, to be sure
+        rollback = None
+        if self._rollback_in(row) is not None:
+            rollback = self.rolled_back()  # which reads again, to be sure
         return summarize(columns, self._row.stored_in(row)[0], rollback)
 
     def version(self) -> int:
@@ -338,9 +342,9 @@ class DatabaseStorage:
 
         Given the `index` of the request's entry, no query is needed if this process applied it.
         """
-        found = self.recent.answers.get(request_id)
-        if found is not None and found.index == index:
-            return found
+        answer = self.recent.answers.get(request_id)
+        if answer is not None and answer.index == index:
+            return answer
         return self._machine.answer(request_id)
 
     def due_times(self, limit: int) -> list[tuple[float, int]]:
@@ -363,24 +367,25 @@ class DatabaseStorage:
             for command in commands
             if isinstance(command, Command) and command.makes_schedule
         ]
-        if self._exceed(changes, self._machine.count_scheduled, MAX_SCHEDULED):
+        if self._would_exceed(changes, self._machine.count_scheduled, MAX_SCHEDULED):
             raise InvalidCommandError(
                 f"{MAX_SCHEDULED} changes are scheduled already, which is the limit. "
                 "Cancel some, or wait until some are made."
             )
         requests = [command for command in commands if isinstance(command, FileRequest)]
-        if self._exceed(requests, self._machine.count_requests, MAX_REQUESTS):
+        if self._would_exceed(requests, self._machine.count_requests, MAX_REQUESTS):
             raise InvalidCommandError(
                 f"{MAX_REQUESTS} requests are open already, which is the limit. "
                 "Answer or withdraw some."
             )
 
-    def _exceed(self, wanted: Sequence[AnyCommand], count: Callable[[], int], limit: int) -> bool:
-        if not wanted or count() + len(wanted) <= limit:
+    def _would_exceed(
+        self, commands: Sequence[AnyCommand], count: Callable[[], int], limit: int
+    ) -> bool:
+        if not commands or count() + len(commands) <= limit:
             return False
-        return any(
-            self.answer(command.request_id) is None for command in wanted
-        )  # a command that already has an answer is a retry
+        # A command that already has an answer is a retry.
+        return any(self.answer(command.request_id) is None for command in commands)
 
     @contextmanager
     def _frozen(self) -> Iterator[NodeState]:
@@ -402,7 +407,8 @@ class DatabaseStorage:
         """Return a whole snapshot as of last_applied, and its position in the log."""
         with self._frozen() as state:
             index = state.last_applied
-            configuration, term = state.configuration_at(index), self.log.term_at(index)
+            configuration = state.configuration_at(index)
+            term = self.log.term_at(index)
             if configuration is None or term is None:
                 raise InvariantViolatedError(f"Entry {index} is older than the members in force.")
             data = Spool(whole_snapshot(self.alias, self._machine.head()))
@@ -428,7 +434,9 @@ class DatabaseStorage:
     def halted_by(self) -> str:
         """Why this node applies no more entries; "" if nothing is wrong."""
         row, error = self._read_checked(("halted_by", *COUNTED_COLUMNS))
-        return str(error or row["halted_by"]) if row is not None else ""
+        if row is None:
+            return ""
+        return str(error or row["halted_by"])
 
     def write_fault(self, *, trial: bool = False) -> WriteFault | None:
         """Return why this node cannot write, or None if no fault is known.
@@ -438,8 +446,8 @@ class DatabaseStorage:
         """
         if fault := self.writes.fault():
             return fault
-        found = find_fault(self.alias, trial=trial)
-        return found[0] if found else None
+        fault_and_message = find_fault(self.alias, trial=trial)
+        return fault_and_message[0] if fault_and_message else None
 
     def rolled_back(self) -> RolledBackError | None:
         """Return an error if the database is known to be an older copy of itself, else None."""

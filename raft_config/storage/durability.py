@@ -100,12 +100,12 @@ class DurabilityNeededError(Exception):
     """The transaction began without a flush, but its step needs one. Repeat it with a flush."""
 
 
-def may_have_lost(error: OperationalError) -> bool:
+def may_be_failed_flush(error: OperationalError) -> bool:
     """Whether the error may be a failed flush, rather than just a failure to get the lock."""
     return "locked" not in str(error)
 
 
-def shows_old_rows(error: OperationalError) -> bool:
+def is_stale_read_error(error: OperationalError) -> bool:
     """Whether SQLite refused to write because the connection still reads an older result.
 
     Python 3.10 cannot distinguish this from a lock timeout.
@@ -158,16 +158,16 @@ WAIT_BEFORE: Final = 1
 def _flush_checker() -> Callable[[int], object]:
     """A function that raises OSError if a flush has failed. It takes 4 µs on Linux."""
     library = ctypes.CDLL(None, use_errno=True) if hasattr(os, "fork") else None  # not on Windows
-    call = getattr(library, "sync_file_range", None)
-    if call is None:
+    sync_file_range = getattr(library, "sync_file_range", None)
+    if sync_file_range is None:
         return os.fsync
-    call.argtypes = (ctypes.c_int, ctypes.c_int64, ctypes.c_int64, ctypes.c_uint)
+    sync_file_range.argtypes = (ctypes.c_int, ctypes.c_int64, ctypes.c_int64, ctypes.c_uint)
 
-    def ask(descriptor: int) -> None:
-        if call(descriptor, 0, 1, WAIT_BEFORE):
+    def check(descriptor: int) -> None:
+        if sync_file_range(descriptor, 0, 1, WAIT_BEFORE):
             raise OSError(ctypes.get_errno(), "a flush has failed")
 
-    return ask
+    return check
 
 
 check_flushes = _flush_checker()
@@ -188,7 +188,7 @@ class FlushWatch:
 
     def note_failure(self, error: OperationalError) -> None:
         """Note that a transaction failed: a failed flush may have lost earlier commits too."""
-        self._is_in_doubt = self._is_in_doubt or may_have_lost(error)
+        self._is_in_doubt = self._is_in_doubt or may_be_failed_flush(error)
 
     def rewrite_if_needed(self) -> None:
         """Rewrite the WAL if a flush may have failed. Raises OperationalError."""
@@ -207,7 +207,8 @@ class FlushWatch:
 
     def _empty_wal(self) -> None:
         """Truncate the WAL. If another connection is using it, the next write tries again."""
-        vendor, self._wal_bytes = vendor_of(self._alias), 0
+        vendor = vendor_of(self._alias)
+        self._wal_bytes = 0
         try:
             with vendor.waiting_at_most(0):
                 vendor.select("PRAGMA wal_checkpoint(TRUNCATE)")

@@ -39,7 +39,8 @@ class Examined:
 
     @property
     def stored(self) -> StoredSnapshot:
-        return StoredSnapshot(self.snapshot_data, bool(self.snapshot and self.snapshot.is_abridged))
+        is_abridged = self.snapshot is not None and self.snapshot.is_abridged
+        return StoredSnapshot(self.snapshot_data, is_abridged)
 
 
 def examine(alias: str) -> Examined | None:
@@ -50,24 +51,21 @@ def examine(alias: str) -> Examined | None:
         log = DatabaseLog(alias)
         head = DatabaseMachine(alias).head(only_settings=True)
         snapshot = log.snapshot
-        left_out = snapshot.last_included_index if snapshot and snapshot.is_abridged else 0
+        abridged_through = snapshot.last_included_index if snapshot and snapshot.is_abridged else 0
         rows = MemberRow.objects.using(alias).order_by("node_id")
         names = Member.__dataclass_fields__
         members = (Member(**{name: getattr(row, name) for name in names}) for row in rows)
+        history_indexes = Change.objects.using(alias).order_by().values("index").distinct()
         return Examined(
             state=decode_state(row),
             base=(row["base_index"], row["base_term"]),
             entries=log.all_entries(),
             snapshot=snapshot,
             snapshot_data=StoredSnapshot.of_log(log).data,
-            data=dump_snapshot(head, archive.history(alias, left_out), only_settings=True),
+            data=dump_snapshot(head, archive.history(alias, abridged_through), only_settings=True),
             values_hash=row["values_hash"],
             expected_hash=hash_of(head.values) % HASHES,
             members=Configuration(tuple(members)),
-            checksums=archive.checksums_of(archive.history(alias, 0, left_out)),
-            history_entries=Change.objects.using(alias)
-            .order_by()
-            .values("index")
-            .distinct()
-            .count(),
+            checksums=archive.checksums_of(archive.history(alias, 0, abridged_through)),
+            history_entries=history_indexes.count(),
         )

@@ -8,8 +8,6 @@ from __future__ import annotations
 
 from dataclasses import asdict, dataclass
 
-from django.db.models import QuerySet
-
 from ..models import MAX_COMMENT_CHARACTERS, MAX_NAME_CHARACTERS, Event, Sample
 from .durability import relaxed_transaction
 from .queries import insert_if_missing, name_of, select
@@ -27,7 +25,7 @@ SAMPLES = 360
 
 
 @dataclass(slots=True)
-class Measured:
+class Measurements:
     """One process's measurements in one sample interval. Those of all processes are combined."""
 
     term: int = 0
@@ -46,7 +44,7 @@ SUMS = ("ticks", "late_ticks", "writes", "failed_writes", "write_seconds")
 """These fields are summed. For the other fields, the sample keeps the maximum."""
 
 
-class Rings:
+class JournalTables:
     """The events and samples of the node in the database `alias`."""
 
     def __init__(self, alias: str) -> None:
@@ -75,29 +73,28 @@ class Rings:
             event.save(using=self.alias, force_insert=True)
             Event.objects.using(self.alias).filter(pk__lte=event.pk - KEPT_EVENTS).delete()
 
-    def measure(self, *measured: tuple[float, Measured]) -> None:
+    def measure(self, *measured: tuple[float, Measurements]) -> None:
         """Add each (time, measurements) pair to the sample for that time, in one transaction."""
         with relaxed_transaction(self.alias):
             for at, sample in measured:
                 self._add(at, sample)
 
-    def _add(self, at: float, measured: Measured) -> None:
+    def _add(self, at: float, measured: Measurements) -> None:
         """Add to the sample for the time `at`, overwriting an older sample in the same slot."""
         start = at - at % SAMPLE_SECONDS
         slot = int(start // SAMPLE_SECONDS) % SAMPLES
         rows = Sample.objects.using(self.alias).select_for_update().filter(pk=slot)
-        row = rows.first() or self._new_row(rows, Sample(slot=slot, at=start))
+        row = rows.first()
+        if row is None:
+            # Another process may be creating the row too, so read the one that was stored.
+            insert_if_missing(self.alias, Sample(slot=slot, at=start))
+            row = rows.get()
         if row.at != start:
             row = Sample(slot=slot, at=start)
         for name, value in asdict(measured).items():
             before = getattr(row, name)
             setattr(row, name, before + value if name in SUMS else max(before, value))
         row.save(using=self.alias, force_update=True)
-
-    def _new_row(self, rows: QuerySet[Sample], fresh: Sample) -> Sample:
-        """Create the row, or use the one that another process has just created."""
-        insert_if_missing(self.alias, fresh)
-        return rows.get()
 
     def events(self, limit: int) -> list[Event]:
         """The newest first."""
@@ -118,7 +115,10 @@ class Rings:
     def disagreement(self) -> str:
         """The node whose values differed in the last comparison; "" if there is none."""
         rows = select(self.alias, _LAST_COMPARISON)
-        return next((subject for kind, subject in rows if kind == "disagreement"), "")
+        if not rows:
+            return ""
+        kind, subject = rows[0]
+        return str(subject) if kind == "disagreement" else ""
 
     def samples(self, now: float) -> list[Sample]:
         """The samples of the last hour, the oldest first."""

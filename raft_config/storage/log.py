@@ -27,7 +27,7 @@ from .vendors import Row
 STORED_CHUNK_BYTES = 256 * 1024
 """The size of each row of a snapshot that this node stores."""
 
-Found = TypeVar("Found")
+Result = TypeVar("Result")
 
 COLUMNS = ("index", "term", "command", "configuration")
 ENTRIES = Table(LogEntry, *COLUMNS)
@@ -70,7 +70,7 @@ class DatabaseLog(LogView):
         if self._base is not None:
             return self._base
         row = Node.objects.using(self.alias).filter(pk=NODE_ROW)
-        return first_of(row.values_list("base_index", "base_term")) or (0, 0)
+        return _first_row(row.values_list("base_index", "base_term")) or (0, 0)
 
     def term_at(self, index: int) -> int | None:
         if self._base is None or index > self._base[0]:
@@ -89,8 +89,10 @@ class DatabaseLog(LogView):
         else:
             limits = {"overhead": ENTRY_OVERHEAD_BYTES, "bytes": max_bytes}
             rows = select(self.alias, _BOUNDED, bounds | limits)
-        found = [_entry(*row) for row in rows]
-        return found if found and found[0].index == start else ()
+        entries = [_entry(*row) for row in rows]
+        if not entries or entries[0].index != start:
+            return ()
+        return entries
 
     def all_entries(self) -> tuple[Entry, ...]:
         """Return every stored entry, even if the log has gaps."""
@@ -99,11 +101,11 @@ class DatabaseLog(LogView):
 
     def floor_of_term(self, index: int, term: int) -> tuple[int, int]:
         rows = self._entries().filter(index__lte=index, term__lte=term).order_by("-index")
-        return first_of(rows.values_list("index", "term")) or self.base
+        return _first_row(rows.values_list("index", "term")) or self.base
 
     @property
     def snapshot(self) -> SnapshotMeta | None:
-        row = first_of(Snapshot.objects.using(self.alias).filter(pk=NODE_ROW))
+        row = _first_row(Snapshot.objects.using(self.alias).filter(pk=NODE_ROW))
         if row is None:
             return None
         return SnapshotMeta(
@@ -131,8 +133,8 @@ class DatabaseLog(LogView):
             self._entries().filter(index__gte=entries[0].index).delete()
         ENTRIES.insert(self.alias, [_row(entry) for entry in entries])
         # Keep the preceding entry too: a follower often applies it in the same step.
-        before = [entry for entry in self.tail[-1:] if entry.index == entries[0].index - 1]
-        self.tail = (*before, *entries) if self._base is not None else ()
+        preceding = [entry for entry in self.tail[-1:] if entry.index == entries[0].index - 1]
+        self.tail = (*preceding, *entries) if self._base is not None else ()
 
     def compact(self, meta: SnapshotMeta, data: bytes, keep_from: int) -> tuple[int, int]:
         """Store a snapshot, and delete the entries before `keep_from`; return the new base."""
@@ -169,14 +171,21 @@ class DatabaseLog(LogView):
 
     def _store_snapshot(self, data: bytes) -> None:
         execute(self.alias, _DELETE_CHUNKS, [False])
-        for at in range(0, len(data), STORED_CHUNK_BYTES):
-            CHUNKS.insert(self.alias, [(False, at, data[at : at + STORED_CHUNK_BYTES])])
+        for offset in range(0, len(data), STORED_CHUNK_BYTES):
+            CHUNKS.insert(self.alias, [(False, offset, data[offset : offset + STORED_CHUNK_BYTES])])
 
     def _replace_snapshot(self, meta: SnapshotMeta, base: tuple[int, int]) -> tuple[int, int]:
-        last = meta.last_included_index, meta.last_included_term
-        row = NODE_ROW, *last, dump_json(meta.configuration), meta.size_bytes, meta.digest
+        row = (
+            NODE_ROW,
+            meta.last_included_index,
+            meta.last_included_term,
+            dump_json(meta.configuration),
+            meta.size_bytes,
+            meta.digest,
+        )
         SNAPSHOT.upsert(self.alias, [row])
-        self._base, self.tail = base, ()
+        self._base = base
+        self.tail = ()
         return base
 
     def _entries(self) -> QuerySet[LogEntry]:
@@ -190,19 +199,21 @@ def read_chunks(
     rows: QuerySet[SnapshotChunk] | QuerySet[OutgoingChunk], offset: int, max_bytes: int
 ) -> bytes:
     """Up to `max_bytes` of the snapshot in these rows, from `offset`."""
-    begin = rows.filter(offset__lte=offset).order_by("-offset").values("offset")[:1]
-    found = rows.filter(offset__gte=begin, offset__lt=offset + max_bytes).order_by("offset")
-    chunks = list(found.values_list("offset", "data"))
+    first_offset = rows.filter(offset__lte=offset).order_by("-offset").values("offset")[:1]
+    overlapping = rows.filter(offset__gte=first_offset, offset__lt=offset + max_bytes)
+    chunks = list(overlapping.order_by("offset").values_list("offset", "data"))
     data = b"".join(bytes(chunk) for _, chunk in chunks)
     skipped = offset - chunks[0][0] if chunks else 0
     return data[skipped : skipped + max_bytes]
 
 
-def first_of(
-    rows: QuerySet[LogEntry, Found] | QuerySet[Node, Found] | QuerySet[Snapshot, Found],
-) -> Found | None:
+def _first_row(
+    rows: QuerySet[LogEntry, Result] | QuerySet[Node, Result] | QuerySet[Snapshot, Result],
+) -> Result | None:
     """The first row of the query; None if there is none."""
-    return next(iter(rows[:1]), None)
+    for row in rows[:1]:
+        return row
+    return None
 
 
 def _entry(index: int, term: int, command: bytes | memoryview, configuration: str) -> Entry:

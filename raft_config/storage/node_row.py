@@ -56,7 +56,7 @@ STATE_COLUMNS = (
 )
 
 _STORED_FIELDS: Final = tuple(name for name in STATE_COLUMNS if not name.startswith("role_"))
-_values_of: Final = attrgetter(*_STORED_FIELDS)
+_field_values: Final = attrgetter(*_STORED_FIELDS)
 
 Columns = dict[str, Any]
 """Values by column."""
@@ -75,8 +75,11 @@ def encode_changes(before: NodeState, after: NodeState) -> Columns:
     """The columns in which two states differ; none when nothing has changed."""
     if after is before:
         return {}
-    replaced = compress(_STORED_FIELDS, map(is_not, _values_of(before), _values_of(after)))
-    return _encode(after, (n for n in replaced if getattr(before, n) != getattr(after, n)))
+    # Compare by identity first, which is faster: a step replaces only a few fields.
+    is_replaced = map(is_not, _field_values(before), _field_values(after))
+    replaced = compress(_STORED_FIELDS, is_replaced)
+    changed = (name for name in replaced if getattr(before, name) != getattr(after, name))
+    return _encode(after, changed)
 
 
 def _encode(state: NodeState, names: Iterable[str]) -> Columns:
@@ -95,14 +98,20 @@ def _encode(state: NodeState, names: Iterable[str]) -> Columns:
 def _encode_role(role: Role) -> Columns:
     content = plain(role)
     lag = content.pop("lag", None)
-    return {"role": role.name, "role_data": dump_json(content), "role_lag": lag and dump_json(lag)}
+    return {
+        "role": role.name,
+        "role_data": dump_json(content),
+        "role_lag": None if lag is None else dump_json(lag),
+    }
 
 
 def decode_state(row: Mapping[str, Any]) -> NodeState:
+    plain_fields = {name: row[name] for name in PLAIN_COLUMNS}
+    for name in ("may_lead", "drained"):
+        plain_fields[name] = bool(row[name])
     incoming = row["incoming"]
     return NodeState(
-        **{name: row[name] for name in PLAIN_COLUMNS}
-        | {name: bool(row[name]) for name in ("may_lead", "drained")},
+        **plain_fields,
         # The version of this process, not of the one that wrote the row: an upgrade changes it.
         version=PROTOCOL_VERSION,
         role=decode_role(row["role"], row["role_data"], row["role_lag"]),
@@ -130,17 +139,18 @@ def decode_configuration(text: str) -> Configuration:
 
 LOCKED_COLUMNS = (*STATE_COLUMNS, "base_index", "base_term", "halted_by", "values_hash", "home")
 
-_TABLE, _WHERE = name_of(Node), f'WHERE "id" = {NODE_ROW}'
+_TABLE = name_of(Node)
+_WHERE = f'WHERE "id" = {NODE_ROW}'
 
 
 @lru_cache(maxsize=32)
-def _select_of(columns: tuple[str, ...], lock: str) -> str:
+def _select_statement(columns: tuple[str, ...], lock: str) -> str:
     names = '", "'.join(columns)
     return f'SELECT "{names}" FROM {_TABLE} {_WHERE} {lock}'  # noqa: S608 - our own names
 
 
 @lru_cache(maxsize=32)
-def _update_of(*columns: str) -> str:
+def _update_statement(*columns: str) -> str:
     changes = ", ".join(f'"{name}" = %s' for name in columns)
     return f"UPDATE {_TABLE} SET {changes} {_WHERE}"  # noqa: S608 - our own names
 
@@ -163,16 +173,19 @@ class NodeRow:
         Within another transaction the isolation level cannot be set, so the lock is taken instead.
         """
         vendor = vendor_of(self.alias)
-        is_nested = vendor.connection.in_atomic_block
-        with transaction.atomic(using=self.alias) if is_nested else vendor.frozen():
-            yield self.lock() if is_nested else self._read(LOCKED_COLUMNS)
+        if vendor.connection.in_atomic_block:
+            with transaction.atomic(using=self.alias):
+                yield self.lock()
+        else:
+            with vendor.frozen():
+                yield self._read(LOCKED_COLUMNS)
 
     def read_committed(self, columns: tuple[str, ...] = STATE_COLUMNS) -> Columns | None:
         """These columns as they were committed last; None if there is no row."""
         return self._read(columns)
 
     def update(self, columns: Columns) -> None:
-        execute(self.alias, _update_of(*columns), [*columns.values()])
+        execute(self.alias, _update_statement(*columns), [*columns.values()])
 
     def remember(self, row: Columns, state: NodeState, tail: tuple[Entry, ...]) -> None:
         """Cache the decoded state of a committed row: the next event usually finds the same row.
@@ -194,5 +207,5 @@ class NodeRow:
         return str(self._known[0]["home"]) if self._known else ""
 
     def _read(self, columns: tuple[str, ...], lock: str = "") -> Columns | None:
-        found = select(self.alias, _select_of(columns, lock))
-        return dict(zip(columns, found[0], strict=True)) if found else None
+        rows = select(self.alias, _select_statement(columns, lock))
+        return dict(zip(columns, rows[0], strict=True)) if rows else None

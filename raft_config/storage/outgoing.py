@@ -83,17 +83,18 @@ class Lease:
 
     def __init__(self, alias: str) -> None:
         """Acquire the lease. This withdraws the outgoing snapshot, and deletes its chunks."""
-        self._alias, self._holder = alias, uuid.uuid4().hex
+        self._alias = alias
+        self._holder = uuid.uuid4().hex
         with relaxed_transaction(alias):
             NodeRow(alias).lock()
-            found = _row(alias).first()
-            if found and abs(time.time() - found.renewed_at) < LEASE_SECONDS:
+            lease = _row(alias).first()
+            if lease and abs(time.time() - lease.renewed_at) < LEASE_SECONDS:
                 raise LeaseLostError
             OutgoingSnapshot(NODE_ROW, self._holder, time.time()).save(using=alias)
         offsets = OutgoingChunk.objects.using(alias).order_by("offset").values_list("offset")
-        while some := list(offsets[:CHUNKS_AT_ONCE]):
+        while batch := list(offsets[:CHUNKS_AT_ONCE]):
             with self._step():
-                execute(alias, f'DELETE FROM {_CHUNKS.name} WHERE "offset" <= %s', some[-1])  # noqa: S608
+                execute(alias, f'DELETE FROM {_CHUNKS.name} WHERE "offset" <= %s', batch[-1])  # noqa: S608
 
     def renew(self) -> None:
         with self._step():
@@ -102,9 +103,9 @@ class Lease:
     def publish(self, meta: SnapshotMeta, data: Spool) -> None:
         """Store the outgoing snapshot, and end the lease."""
         rows = data.with_offsets()
-        while some := list(islice(rows, CHUNKS_AT_ONCE)):
+        while batch := list(islice(rows, CHUNKS_AT_ONCE)):
             with self._step():
-                _CHUNKS.insert(self._alias, some)
+                _CHUNKS.insert(self._alias, batch)
         with self._step():
             _row(self._alias).update(meta=dump_json(meta), renewed_at=0.0)
 

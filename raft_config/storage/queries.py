@@ -35,13 +35,13 @@ MAX_CHARACTERS = 512 * 1024
 """The maximum size of the strings in an INSERT of several rows. MySQL limits a statement's size."""
 
 
-class _Kept(threading.local):
+class _SharedCursor(threading.local):
     """The database whose statements share a cursor in this thread, if any."""
 
-    found: tuple[str, Vendor | None] = "", None
+    alias_and_vendor: tuple[str, Vendor | None] = "", None
 
 
-_kept = _Kept()
+_shared_cursor = _SharedCursor()
 
 
 @contextmanager
@@ -49,17 +49,19 @@ def one_cursor(alias: str) -> Iterator[None]:
     """Share one cursor in the block. A cursor for each statement makes a write a fifth slower."""
     connection = connections[alias]
     with connection.cursor() as cursor:
-        before, _kept.found = _kept.found, (alias, vendor_class(connection)(connection, cursor))
+        before = _shared_cursor.alias_and_vendor
+        vendor = vendor_class(connection)(connection, cursor)
+        _shared_cursor.alias_and_vendor = alias, vendor
         try:
             yield
         finally:
-            _kept.found = before
+            _shared_cursor.alias_and_vendor = before
 
 
 def vendor_of(alias: str) -> Vendor:
     """Return the `Vendor` for this thread's connection, without connecting."""
-    kept_for, vendor = _kept.found
-    if vendor is not None and kept_for == alias:
+    shared_alias, vendor = _shared_cursor.alias_and_vendor
+    if vendor is not None and shared_alias == alias:
         return vendor
     connection = connections[alias]
     return vendor_class(connection)(connection)
@@ -97,9 +99,9 @@ class Table:
         if len(rows) == 1:
             vendor_of(alias).execute(f"{self._insert} {self._row} {on_conflict}", rows[0])
         else:
-            for some in batches(rows):
-                places = ", ".join([self._row] * len(some))
-                execute(alias, f"{self._insert} {places} {on_conflict}", [*chain(*some)])
+            for batch in batches(rows):
+                places = ", ".join([self._row] * len(batch))
+                execute(alias, f"{self._insert} {places} {on_conflict}", [*chain(*batch)])
 
     def upsert(self, alias: str, rows: Sequence[Row]) -> None:
         """Store rows with distinct keys; replace stored ones with the same keys."""
@@ -108,11 +110,11 @@ class Table:
 
     def find(self, alias: str, keys: Iterable[str]) -> list[Row]:
         wanted = sorted(keys)
-        found: list[Row] = []
+        rows: list[Row] = []
         for start in range(0, len(wanted), MAX_KEYS):
-            some = wanted[start : start + MAX_KEYS]
-            found += select(alias, f"{self._find} {placeholders(some)}", some)
-        return found
+            batch = wanted[start : start + MAX_KEYS]
+            rows += select(alias, f"{self._find} {placeholders(batch)}", batch)
+        return rows
 
     def forget(self, alias: str, index: int) -> None:
         """Delete the rows of the entries up to `index`."""
@@ -127,7 +129,8 @@ def batches(rows: Iterable[Row]) -> Iterator[list[Row]]:
         size = sum(map(length_hint, row))  # 0 for a number
         if batch and (len(batch) == MAX_ROWS or total + size > MAX_CHARACTERS):
             yield batch
-            batch, total = [], 0
+            batch = []
+            total = 0
         batch.append(row)
         total += size
     if batch:
@@ -136,9 +139,11 @@ def batches(rows: Iterable[Row]) -> Iterator[list[Row]]:
 
 def insert_if_missing(alias: str, row: Model) -> None:
     """Insert the row unless its key exists. Wait if another process is inserting that key."""
-    key, *_ = columns = [field.attname for field in row._meta.fields]  # noqa: SLF001 - Django's own API
+    columns = [field.attname for field in row._meta.fields]  # noqa: SLF001 - Django's own API
     values = tuple(getattr(row, column) for column in columns)
-    Table(type(row), *columns).insert(alias, [values], vendor_of(alias).on_conflict(f'"{key}"', ()))
+    key = columns[0]
+    do_nothing = vendor_of(alias).on_conflict(f'"{key}"', replaced=())
+    Table(type(row), *columns).insert(alias, [values], do_nothing)
 
 
 def placeholders(values: Sized) -> str:
@@ -199,9 +204,13 @@ def poll_node(alias: str) -> PollResult:
     """The node's identity and its next timed work, in one query."""
     with _reader(alias).untraced() as vendor:
         rows = vendor.select(_POLL, {"seal": SEAL, "rollouts": ROLLOUTS})
-    *identity, work_at, has_rollout = rows[0] if rows else (None, False)
+    if not rows:
+        return PollResult()
+    incarnation, version, values_hash, work_at, has_rollout = rows[0]
     return PollResult(
-        Identity(*identity), math.inf if work_at is None else work_at, bool(has_rollout)
+        identity=Identity(incarnation, version, values_hash),
+        work_at=math.inf if work_at is None else work_at,
+        has_rollout=bool(has_rollout),
     )
 
 
@@ -213,11 +222,12 @@ def stored_settings(
     Both come from one query, so they are consistent.
     """
     wanted = [*(names or ())]
-    which = "" if names is None else f'WHERE "name" IN {placeholders(wanted)}'
-    rows = _reader(alias).select(f"{_VALUES} {which} {_WITH_NODE}", wanted or None)
-    identity, values = Identity(), {}
+    where = "" if names is None else f'WHERE "name" IN {placeholders(wanted)}'
+    rows = _reader(alias).select(f"{_VALUES} {where} {_WITH_NODE}", wanted or None)
+    identity = Identity()
+    values = {}
     for name, text, index, values_hash in rows:
-        if not name:
+        if not name:  # the node's row
             identity = Identity(text, index, int(values_hash))
         elif not is_internal(name):
             values[name] = Value(text, index)

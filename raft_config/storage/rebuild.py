@@ -70,14 +70,14 @@ def has_changes(alias: str) -> bool:
 def may_take_another_id(alias: str) -> bool:
     """Whether this is a single node that has never stored anything, so that its id may change."""
     row = Node.objects.using(alias).values_list("node_id", "configuration").first()
-    return row is not None and _is_alone(*row) and not _has_traces(alias)
+    return row is not None and _is_alone(*row) and not _has_stored_anything(alias)
 
 
 def _is_unused(alias: str, state: NodeState) -> bool:
-    return (state.is_alone or not state.last_log_index) and not _has_traces(alias)
+    return (state.is_alone or not state.last_log_index) and not _has_stored_anything(alias)
 
 
-def _has_traces(alias: str) -> bool:
+def _has_stored_anything(alias: str) -> bool:
     traces = (StoredValue, Change, AnsweredRequest, ScheduledChange)
     return any(model.objects.using(alias).exists() for model in traces)
 
@@ -127,9 +127,9 @@ def begin_as_survivor(
     with node_transaction(alias, durable=True):
         row = NodeRow(alias).lock()
         if row is None or row["halted_by"]:
+            reason = row["halted_by"] if row else "there is none"
             raise InvariantViolatedError(
-                f"The log of this node cannot be applied to its end: "
-                f"{row['halted_by'] if row else 'there is none'}. Run `raft_doctor`."
+                f"The log of this node cannot be applied to its end: {reason}. Run `raft_doctor`."
             )
         before, head = _apply_whole_log(alias, row, on_progress)
         state, entries = make_state(before)
@@ -185,7 +185,8 @@ def _apply_whole_log(
     alias: str, row: Columns, on_progress: ProgressListener
 ) -> tuple[NodeState, State]:
     """Apply the rest of the log. Return the state in `row`, and the resulting snapshot head."""
-    state, machine = decode_state(row), DatabaseMachine(alias)
+    state = decode_state(row)
+    machine = DatabaseMachine(alias)
     log = DatabaseLog(alias, base=(row["base_index"], row["base_term"]))
     machine.apply_all(log, state.last_applied, state.last_log_index, on_progress=on_progress)
     return state, machine.head()

@@ -29,7 +29,9 @@ class RecentApplies:
     def follow(self, lineage: tuple[str, str]) -> None:
         """Forget everything if the log was replaced: see `NodeState.lineage`."""
         if lineage != self._lineage:
-            self.answers, self._same_schedules, self._conditions = {}, (0, -1), (object(), 0)
+            self.answers = {}
+            self._same_schedules = (0, -1)
+            self._conditions = (object(), 0)
             self._lineage = lineage
 
     def note(self, machine: DatabaseMachine, before: int, after: int) -> None:
@@ -50,7 +52,9 @@ class RecentApplies:
     def note_published(self, before: int, after: int) -> None:
         """Record that this process changed the version file's token, after its last `note`."""
         token, known = self._conditions
-        self._conditions = token if known == before else object(), after
+        if known != before:
+            token = object()
+        self._conditions = token, after
 
     def has_same_schedules(self, first: int, last: int) -> bool:
         """Whether it is known that the same changes were scheduled at both indexes."""

@@ -41,7 +41,9 @@ class RaftRouter:
         """Whether the tables of an app belong in this database."""
         if app_label == APP_LABEL or _migrates_replicated(app_label, hints.get("model_name")):
             return db == self._database
-        return False if db == self.alias != "default" else None
+        if db == self.alias and self.alias != "default":
+            return False
+        return None
 
 
 def is_replicated(model: type[Any]) -> bool:

@@ -55,10 +55,11 @@ def answer_row(answered: tuple[str, Answer]) -> Row:
 
 
 def answers_in(rows: Iterable[Row]) -> dict[str, Answer]:
-    return {
-        request_id: Answer(index, () if names == NO_CONFLICTS else (*json.loads(names),), result)
-        for request_id, index, names, result in rows
-    }
+    answers = {}
+    for request_id, index, names, result in rows:
+        conflicts = () if names == NO_CONFLICTS else tuple(json.loads(names))
+        answers[request_id] = Answer(index, conflicts, result)
+    return answers
 
 
 def record_row(record: Record) -> Row:
@@ -68,19 +69,19 @@ def record_row(record: Record) -> Row:
 
 def records_of(rows: QuerySet[Change]) -> Iterator[Record]:
     """The records in these rows, without a model object for each: there may be many."""
-    return map(record_of, rows.values_list(*RECORD_COLUMNS))
+    return map(record_from_row, rows.values_list(*RECORD_COLUMNS))
 
 
 def last_records(alias: str, names: Iterable[str], limit: int) -> list[Record]:
     """Return the latest changes of these settings, newest first, except maintenance changes."""
     wanted = [*names]
-    which = f'WHERE "name" IN {placeholders(wanted)} AND "origin" <> %s'
-    statement = f'{CHANGES.select} {which} ORDER BY "index" DESC, "name" LIMIT %s'
+    where = f'WHERE "name" IN {placeholders(wanted)} AND "origin" <> %s'
+    statement = f'{CHANGES.select} {where} ORDER BY "index" DESC, "name" LIMIT %s'
     rows = select(alias, statement, [*wanted, Origin.MAINTENANCE, limit])
-    return [record_of(row) for row in rows]
+    return [record_from_row(row) for row in rows]
 
 
-def record_of(row: Row) -> Record:
+def record_from_row(row: Row) -> Record:
     """The record in a row with RECORD_COLUMNS."""
     index, name, old, new, *note = row
     return Record(index, name, old, new, Note(*note))
@@ -88,39 +89,70 @@ def record_of(row: Row) -> Record:
 
 def plan_row(plan: Plan) -> Row:
     """A `Plan` as a row of PLANS."""
-    what = plan.index, plan.schedule_id, dump_json(dict(plan.values))
+    values = dump_json(dict(plan.values))
     replaced = dump_json([*map(dump_scheduled, plan.replaced)]) if plan.replaced else None
-    return *what, plan.apply_at, plan.expires_at, plan.is_cancelled, replaced, *_note_row(plan.note)
+    return (
+        plan.index,
+        plan.schedule_id,
+        values,
+        plan.apply_at,
+        plan.expires_at,
+        plan.is_cancelled,
+        replaced,
+        *_note_row(plan.note),
+    )
 
 
 def plans_of(rows: QuerySet[PlanRecord]) -> Iterator[Plan]:
     """The `Plan` objects in these rows, decoded lazily."""
-    return map(plan_of, rows.values_list(*PLAN_COLUMNS, *NOTE_COLUMNS))
+    return map(plan_from_row, rows.values_list(*PLAN_COLUMNS, *NOTE_COLUMNS))
 
 
-def plan_of(row: Row) -> Plan:
+def plan_from_row(row: Row) -> Plan:
     """The `Plan` in a row of PLANS."""
-    index, id_, values, apply_at, expires_at, is_cancelled, replaced, *note = row
-    what = index, id_, json.loads(values), apply_at, expires_at, bool(is_cancelled)
-    earlier = tuple(map(load_scheduled, json.loads(replaced))) if replaced else ()
-    return Plan(*what, Note(*note), earlier)
+    index, schedule_id, values, apply_at, expires_at, is_cancelled, replaced, *note = row
+    return Plan(
+        index=index,
+        schedule_id=schedule_id,
+        values=json.loads(values),
+        apply_at=apply_at,
+        expires_at=expires_at,
+        is_cancelled=bool(is_cancelled),
+        note=Note(*note),
+        replaced=tuple(map(load_scheduled, json.loads(replaced))) if replaced else (),
+    )
 
 
 def whole_schedule(alias: str) -> list[Scheduled]:
     """All scheduled changes, the next one first."""
     rows = select(alias, f'{SCHEDULE.select} ORDER BY "apply_at", "schedule_id"')
-    return [scheduled_of(row) for row in rows]
+    return [scheduled_from_row(row) for row in rows]
 
 
-def scheduled_row(planned: Scheduled) -> Row:
+def scheduled_row(scheduled: Scheduled) -> Row:
     """A scheduled change as a row with SCHEDULE_COLUMNS."""
-    what = planned.schedule_id, planned.apply_at, dump_json(dict(planned.values))
-    interrupts = dump_json(dict(planned.interrupts)) if planned.interrupts else None
-    return *what, planned.expires_at, planned.end_of, interrupts, *_note_row(planned.note)
+    values = dump_json(dict(scheduled.values))
+    interrupts = dump_json(dict(scheduled.interrupts)) if scheduled.interrupts else None
+    return (
+        scheduled.schedule_id,
+        scheduled.apply_at,
+        values,
+        scheduled.expires_at,
+        scheduled.end_of,
+        interrupts,
+        *_note_row(scheduled.note),
+    )
 
 
-def scheduled_of(row: Row) -> Scheduled:
+def scheduled_from_row(row: Row) -> Scheduled:
     """The scheduled change in a row with SCHEDULE_COLUMNS."""
     schedule_id, apply_at, values, expires_at, guard, interrupts, *note = row
-    what = schedule_id, apply_at, json.loads(values), Note(*note), expires_at, guard
-    return Scheduled(*what, json.loads(interrupts) if interrupts else {})
+    return Scheduled(
+        schedule_id=schedule_id,
+        apply_at=apply_at,
+        values=json.loads(values),
+        note=Note(*note),
+        expires_at=expires_at,
+        end_of=guard,
+        interrupts=json.loads(interrupts) if interrupts else {},
+    )

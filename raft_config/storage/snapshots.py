@@ -62,7 +62,9 @@ class StoredSnapshot(NamedTuple):
     def of_log(cls, log: DatabaseLog) -> StoredSnapshot:
         """Return the snapshot that is stored now, or an empty one."""
         meta = log.snapshot
-        return cls(b"".join(log.pieces()), meta.is_abridged) if meta else cls(b"")
+        if meta is None:
+            return cls(b"")
+        return cls(b"".join(log.pieces()), meta.is_abridged)
 
     @classmethod
     def of_tables(
@@ -71,9 +73,12 @@ class StoredSnapshot(NamedTuple):
         """Build the snapshot to store. Without `checksums`, extend those of the last snapshot."""
         if not archive.is_larger_than(alias, max_whole_bytes()):
             return cls(b"".join(whole_snapshot(alias, head)))
-        found = _continued_checksums(alias) if checksums is None else checksums
-        latest = dict(sorted(found.items())[-(HISTORY_ENTRIES + TRIMMED_EVERY) :])
-        return cls(dump_json(latest).encode() + b"\n" + dump_snapshot(head, ()), is_abridged=True)
+        if checksums is None:
+            checksums = _continued_checksums(alias)
+        max_entries = HISTORY_ENTRIES + TRIMMED_EVERY
+        latest = dict(sorted(checksums.items())[-max_entries:])
+        first_line = dump_json(latest).encode()
+        return cls(first_line + b"\n" + dump_snapshot(head, ()), is_abridged=True)
 
     @property
     def digest(self) -> str:
@@ -87,7 +92,7 @@ class StoredSnapshot(NamedTuple):
     @property
     def checksums(self) -> Checksums:
         """The history checksums of an abridged snapshot. Raises ValueError if it is damaged."""
-        return {int(index): found for index, found in json.loads(self._first_line).items()}
+        return {int(index): checksum for index, checksum in json.loads(self._first_line).items()}
 
     @property
     def _first_line(self) -> bytes:
@@ -99,8 +104,10 @@ class StoredSnapshot(NamedTuple):
 
 def _continued_checksums(alias: str) -> Checksums:
     """The checksums of the stored snapshot, and those of the history that follows them."""
-    log, known = DatabaseLog(alias), Checksums()
-    if (meta := log.snapshot) and meta.is_abridged:
+    log = DatabaseLog(alias)
+    known = Checksums()
+    meta = log.snapshot
+    if meta and meta.is_abridged:
         stored = StoredSnapshot.of_log(log)
         if stored.digest == meta.digest:  # a damaged snapshot must not stop all writes
             known = stored.checksums

@@ -65,7 +65,7 @@ from .rows import (
     answers_in,
     plan_row,
     record_row,
-    scheduled_of,
+    scheduled_from_row,
     scheduled_row,
 )
 from .snapshots import StoredSnapshot, whole_snapshot
@@ -181,9 +181,12 @@ class DatabaseMachine:
             if failed is not None:
                 end, problem = failed
         if isinstance(problem, skips.AppliedSkippedError) and not self._is_replay:
-            again = DatabaseMachine(self.alias, is_replay=True)
-            problem = None if skips.take_back(again, problem.skip, end) else problem
-        return ApplyResult(sum(entry.index < end for entry in entries), hash_change, problem)
+            replay = DatabaseMachine(self.alias, is_replay=True)
+            is_undone = skips.take_back(replay, problem.skip, end)
+            if is_undone:
+                problem = None
+        applied = sum(entry.index < end for entry in entries)
+        return ApplyResult(applied, hash_change, problem)
 
     def _apply_commands(
         self, commands: Commands, skipped: set[int]
@@ -222,22 +225,31 @@ class DatabaseMachine:
             self._rows(StoredValue).filter(name__in=unset).delete()
         if outdated := schedule_ids - commands.keys():  # ended or rewritten
             self._rows(ScheduledChange).filter(pk__in=outdated).delete()
-        changed = State(
-            {name: value for name, value in state.values.items() if name in names},
-            {id_: answer for id_, answer in state.answered.items() if answer.index in commands},
-            {id_: schedule for id_, schedule in state.scheduled.items() if id_ in schedule_ids},
-            plans=state.plans,
-        )
-        self._store(changed, records)
-        self.answers.update(changed.answered)
+        new_values = {name: value for name, value in state.values.items() if name in names}
+        new_answers = {
+            request_id: answer
+            for request_id, answer in state.answered.items()
+            if answer.index in commands
+        }
+        new_scheduled = {
+            schedule_id: change
+            for schedule_id, change in state.scheduled.items()
+            if schedule_id in schedule_ids
+        }
+        self._store(State(new_values, new_answers, new_scheduled, plans=state.plans), records)
+        self.answers.update(new_answers)
         self.has_rescheduled |= bool(schedule_ids) or SEAL in names
         self.has_relisted |= any(record.name == MACHINES for record in records)
-        self._forget(failed[0] - 1 if failed else max(commands), commands)
-        return hash_of(changed.values) - hash_of({name: before.get(name) for name in names}), failed
+        last_applied = failed[0] - 1 if failed else max(commands)
+        self._forget(last_applied, commands)
+        old_values = {name: before.get(name) for name in names}
+        return hash_of(new_values) - hash_of(old_values), failed
 
     def touched_by(self, commands: Commands) -> State:
         """The part of the state that these commands refer to."""
-        names, request_ids, needs_all = {SEAL, MACHINES}, set(), False
+        names = {SEAL, MACHINES}
+        request_ids = set()
+        needs_all = False
         for command in commands.values():
             names.update(_names_in(command))
             request_ids.add(command.request_id)
@@ -245,11 +257,11 @@ class DatabaseMachine:
                 request_ids.add(command.skipped_request_id)
             needs_all |= isinstance(command, (Rewrite, CloseRequest))
         if needs_all:
-            return replace(self.settings(), answered=self._answers_of(request_ids))
+            return replace(self.settings(), answered=self._load_answers(request_ids))
         scheduled = self._scheduled_for(commands.values())
-        for planned in scheduled.values():
-            names.update(planned.values)
-        return State(self.values(names), self._answers_of(request_ids), scheduled)
+        for change in scheduled.values():
+            names.update(change.values)
+        return State(self.values(names), self._load_answers(request_ids), scheduled)
 
     def _scheduled_for(self, commands: Iterable[AnyCommand]) -> dict[int, Scheduled]:
         """Load the scheduled changes that these commands refer to.
@@ -269,8 +281,8 @@ class DatabaseMachine:
                 named.add(command.schedule_id)
         if not named and not is_temporary:
             return {}
-        found = self.scheduled(Q(pk__in=sorted(named)) | Q(guard__gt=0))
-        return {planned.schedule_id: planned for planned in found}
+        changes = self.scheduled(Q(pk__in=sorted(named)) | Q(guard__gt=0))
+        return {change.schedule_id: change for change in changes}
 
     def head(self, *, only_settings: bool = False) -> State:
         """The state without its `archive`; with `only_settings`, without the project's part.
@@ -291,7 +303,8 @@ class DatabaseMachine:
 
     def restore(self, data: bytes) -> int:
         """`restore_from` a snapshot in memory; return the hash of its values."""
-        return hash_of(self.restore_from([data])[0].values)
+        head, _checksums = self.restore_from([data])
+        return hash_of(head.values)
 
     def restore_from(
         self, pieces: Iterable[bytes], amend: Callable[[State], object] = lambda _head: None
@@ -322,7 +335,8 @@ class DatabaseMachine:
 
     def _restore_head(self, head: State) -> None:
         self.has_rescheduled = True
-        names = {*State(self.values([MACHINES])).used_machines, *head.used_machines, *head.machines}
+        used_before = State(self.values([MACHINES])).used_machines
+        names = {*used_before, *head.used_machines, *head.machines}
         restore_all(names - {file_contents.MACHINE}, head.machines)
         for model in (StoredValue, AnsweredRequest, ScheduledChange):
             self._rows(model).delete()
@@ -342,28 +356,29 @@ class DatabaseMachine:
         """
         removed = self._rows(Change).filter(name=MACHINES, new_text=None)
         texts = removed.values_list("old_text", flat=True)
-        found = {name for text in filter(None, texts) for name in json.loads(text)}
-        found &= get_config().state_machines.keys()
+        used = {name for text in filter(None, texts) for name in json.loads(text)}
+        used &= get_config().state_machines.keys()
         if file_contents.exist(self.alias):
-            found.add(file_contents.MACHINE)
-        return sorted(found - {*listed})
+            used.add(file_contents.MACHINE)
+        return sorted(used - {*listed})
 
     def values(self, names: Iterable[str] | None = None) -> dict[str, Value]:
         """The values of these names that are set, or all of them."""
-        rows = (
-            select(self.alias, VALUES.select) if names is None else VALUES.find(self.alias, names)
-        )
+        if names is None:
+            rows = select(self.alias, VALUES.select)
+        else:
+            rows = VALUES.find(self.alias, names)
         return {name: Value(text, index) for name, text, index in rows}
 
     def scheduled(self, which: Q | None = None) -> list[Scheduled]:
         """The scheduled changes, the next one first."""
         rows = self._rows(ScheduledChange).filter(which or Q()).values_list(*SCHEDULE_COLUMNS)
-        return [scheduled_of(row) for row in rows]
+        return [scheduled_from_row(row) for row in rows]
 
     def due_times(self, limit: int) -> list[tuple[float, int]]:
         """Return (due time, id) of the next scheduled changes; none while the node is sealed."""
         rows = select(self.alias, _DUE, {"seal": SEAL, "limit": limit})
-        return [(apply_at, id_) for apply_at, id_ in rows]
+        return [(apply_at, schedule_id) for apply_at, schedule_id in rows]
 
     def count_scheduled(self) -> int:
         """How many changes are scheduled, without the requests."""
@@ -374,9 +389,9 @@ class DatabaseMachine:
 
     def answer(self, request_id: str) -> Answer | None:
         """The answer to a request, while it is remembered."""
-        return self._answers_of([request_id]).get(request_id)
+        return self._load_answers([request_id]).get(request_id)
 
-    def _answers_of(self, request_ids: Iterable[str]) -> dict[str, Answer]:
+    def _load_answers(self, request_ids: Iterable[str]) -> dict[str, Answer]:
         return answers_in(ANSWERS.find(self.alias, request_ids))
 
     def _store(self, state: State, records: Iterable[Record]) -> None:
@@ -393,18 +408,20 @@ class DatabaseMachine:
         """Delete answers and history that are older than the limits, after applying `index`."""
         if index > REMEMBERED_ENTRIES:
             ANSWERS.forget(self.alias, index - REMEMBERED_ENTRIES)
-        trims = [
+        trim_indexes = [
             command_index
             for command_index in commands
             if command_index <= index and command_index % TRIMMED_EVERY == 0
         ]
-        if not trims:
+        if not trim_indexes:
             return
         for table, rows in ((CHANGES, self._rows(Change)), (PLANS, self._rows(PlanRecord))):
             # Count from that command's index, so that the result does not depend on batch sizes.
-            indexes = rows.filter(index__lte=trims[-1]).values_list("index", flat=True)
-            for last in indexes.order_by("-index").distinct()[HISTORY_ENTRIES:][:1]:
-                table.forget(self.alias, last)
+            indexes = rows.filter(index__lte=trim_indexes[-1]).values_list("index", flat=True)
+            too_old = indexes.order_by("-index").distinct()[HISTORY_ENTRIES:]
+            newest_too_old = too_old.first()
+            if newest_too_old is not None:
+                table.forget(self.alias, newest_too_old)
 
     def _rows(self, model: type[AnyModel]) -> QuerySet[AnyModel]:
         return QuerySet(model, using=self.alias)

@@ -77,6 +77,10 @@ def read_columns(alias: str, now: float) -> Columns | None:
 
 def summarize(columns: Columns, state: NodeState, rollback: Exception | None) -> NodeSummary:
     """Interpret the result of `read_columns`. `rollback` is set for an older database copy."""
+    is_sealed = bool(columns["seals"])
+    leader_column = "leader_since" if state.leader_id else "no_leader_since"
+    lost_contact_at = float(columns["lost_contact_at"]) if columns["lost_contact_at"] else None
+    disagreement = columns["compared_node"] if columns["comparison"] == "disagreement" else ""
     return NodeSummary(
         state=state,
         halted_by=str(rollback or columns["halted_by"]),
@@ -87,10 +91,10 @@ def summarize(columns: Columns, state: NodeState, rollback: Exception | None) ->
         log_entries=columns["log_entries"],
         log_bytes=int(columns["log_bytes"] or 0),  # MySQL returns a Decimal
         snapshot_bytes=columns["snapshot_bytes"] or 0,
-        is_sealed=bool(columns["seals"]),
-        next_change_at=None if columns["seals"] else columns["next_change_at"],
-        leader_since=columns["leader_since" if state.leader_id else "no_leader_since"],
-        lost_contact_at=float(columns["lost_contact_at"]) if columns["lost_contact_at"] else None,
-        disagreement=columns["compared_node"] if columns["comparison"] == "disagreement" else "",
+        is_sealed=is_sealed,
+        next_change_at=None if is_sealed else columns["next_change_at"],
+        leader_since=columns[leader_column],
+        lost_contact_at=lost_contact_at,
+        disagreement=disagreement,
         driven_at=columns["driven_at"],
     )

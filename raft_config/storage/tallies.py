@@ -81,7 +81,7 @@ class Progress:
 
 
 @dataclass(frozen=True, slots=True)
-class _Own:
+class _OwnTally:
     """Wraps the tally, so that the previous release does not mistake it for its own format."""
 
     tally: Tally = field(default_factory=Tally)
@@ -119,9 +119,11 @@ class Tallies:
         with relaxed_transaction(self.alias):
             insert_if_missing(self.alias, RolloutCounts(tally.rollout + COUNTS))
             row = self._row(tally.rollout + COUNTS)
-            own = _tally(row.select_for_update().values_list("own", flat=True).get())
-            found = tally + (own if own.is_for(tally.rollout, tally.step) else Tally())
-            row.update(own=dump_json(_Own(found.settled(now, answered))))
+            stored = _decode_tally(row.select_for_update().values_list("own", flat=True).get())
+            if not stored.is_for(tally.rollout, tally.step):
+                stored = Tally()
+            total = (tally + stored).settled(now, answered)
+            row.update(own=dump_json(_OwnTally(total)))
 
     @_reading
     def own(self, rollout: str) -> Tally:
@@ -130,7 +132,7 @@ class Tallies:
         Those sums have no buckets, so the guard does not use them as evidence.
         """
         texts = dict(self._both(rollout, COUNTS).values_list("rollout", "own"))
-        own = _tally(texts.get(rollout + COUNTS, "{}"))
+        own = _decode_tally(texts.get(rollout + COUNTS, "{}"))
         earlier = _DECODER.decode(Tally, json.loads(texts.get(rollout, "{}")))
         return own + earlier if earlier.is_for(own.rollout, own.step) else own
 
@@ -157,8 +159,8 @@ class Tallies:
         rows = self._both(rollout, GUARD).exclude(progress="{}")
         texts = dict(rows.values_list("rollout", "progress"))
         if text := texts.get(rollout + GUARD):
-            return _progress(text)
-        return replace(_progress(texts.get(rollout, "{}")), others=(), missing=())
+            return _decode_progress(text)
+        return replace(_decode_progress(texts.get(rollout, "{}")), others=(), missing=())
 
     @_writing
     def note(self, rollout: str, progress: Progress) -> None:
@@ -172,12 +174,12 @@ class Tallies:
         answers.
         """
         text = self._row(rollout).values_list("progress", flat=True).first()
-        if text is None or Tally(NEWER_RELEASE, rollout, step) in _progress(text).others:
+        if text is None or Tally(NEWER_RELEASE, rollout, step) in _decode_progress(text).others:
             return
-        found = json.loads(text)  # not decoded: their tallies have fields that ours lack
-        found["others"] = [*found.get("others", ()), Tally(NEWER_RELEASE, rollout, step)]
+        content = json.loads(text)  # not decoded: their tallies have fields that ours lack
+        content["others"] = [*content.get("others", ()), Tally(NEWER_RELEASE, rollout, step)]
         with relaxed_transaction(self.alias):
-            self._row(rollout).filter(progress=text).update(progress=dump_json(found))
+            self._row(rollout).filter(progress=text).update(progress=dump_json(content))
 
     @_writing
     def forget(self, before: float) -> None:
@@ -194,9 +196,9 @@ class Tallies:
         return RolloutCounts.objects.using(self.alias)
 
 
-def _tally(text: str) -> Tally:
-    return _DECODER.decode(_Own, json.loads(text)).tally
+def _decode_tally(text: str) -> Tally:
+    return _DECODER.decode(_OwnTally, json.loads(text)).tally
 
 
-def _progress(text: str) -> Progress:
+def _decode_progress(text: str) -> Progress:
     return _DECODER.decode(Progress, json.loads(text))

@@ -47,7 +47,7 @@ class Transaction:
 
     def __init__(
         self,
-        stored: NodeRow,
+        node_row: NodeRow,
         row: Columns,
         *,
         will_flush: bool,
@@ -59,11 +59,11 @@ class Transaction:
         `will_flush` says that the commit can be flushed, and `must_flush` that it has to be.
         `may_compact` is False while no snapshot can be made: see `NoSnapshotError`.
         """
-        alias = self.alias = stored.alias
-        self._row = stored
+        alias = self.alias = node_row.alias
+        self._row = node_row
         self.row = row
         """The row as `end` has written it."""
-        self._stored, tail = stored.stored_in(row)
+        self._stored, tail = node_row.stored_in(row)
         self.state = self._stored
         self.log = SendingLog(alias, (row["base_index"], row["base_term"]), tail)
         self.machine = DatabaseMachine(alias)
@@ -96,12 +96,14 @@ class Transaction:
         A halted node retries one entry on each call, so it resumes by itself after an upgrade.
         """
         size = 0
-        applied, committed = first - 1, max(last, self.state.commit_index)
+        applied = first - 1
+        committed = max(last, self.state.commit_index)
         while applied < last:
             # A batch ends at each multiple of CHECKED_ENTRIES: the hash is known only at its end.
-            most = 1 if self._halted_by else min(last, _next_checked(applied)) - applied
+            batch_end = min(last, _next_checked(applied))
+            max_entries = 1 if self._halted_by else batch_end - applied
             entries = self.log.entries(
-                applied + 1, max_entries=most, max_bytes=APPLIED_AT_ONCE_BYTES
+                applied + 1, max_entries=max_entries, max_bytes=APPLIED_AT_ONCE_BYTES
             )
             if not entries:
                 raise InvariantViolatedError(f"Entry {applied + 1} is committed, but not stored.")
@@ -162,7 +164,8 @@ class Transaction:
         except StateMachineError as error:
             raise NoSnapshotError from error
         meta = stored.meta(effect.index, effect.term, effect.configuration)
-        self._set_base(self.log.compact(meta, stored.data, effect.keep_from))
+        base = self.log.compact(meta, stored.data, effect.keep_from)
+        self._set_base(base)
 
     def _restore(self, meta: SnapshotMeta) -> None:
         if digest_of_pieces(self.log.pieces(incoming=True)) != meta.digest:
@@ -171,16 +174,20 @@ class Transaction:
         self._set_hash(hash_of(head.values))
         self._note_checked(0, 0)
         stored = StoredSnapshot.of_tables(self.alias, head, checksums)
-        last = meta.last_included_index, meta.last_included_term
-        self._set_base(self.log.install(stored.meta(*last, meta.configuration), stored.data))
+        stored_meta = stored.meta(
+            meta.last_included_index, meta.last_included_term, meta.configuration
+        )
+        base = self.log.install(stored_meta, stored.data)
+        self._set_base(base)
         self.note_halt("")
 
-    def _set_hash(self, found: int) -> None:
-        self._values_hash = found % HASHES
+    def _set_hash(self, values_hash: int) -> None:
+        self._values_hash = values_hash % HASHES
         self._columns["values_hash"] = self._values_hash
 
     def _note_checked(self, index: int, values_hash: int) -> None:
-        self._columns["checked_index"], self._columns["checked_hash"] = index, values_hash
+        self._columns["checked_index"] = index
+        self._columns["checked_hash"] = values_hash
 
     def _set_base(self, base: tuple[int, int]) -> None:
         self._columns["base_index"], self._columns["base_term"] = base
@@ -196,6 +203,5 @@ def mirror_members(alias: str, before: Configuration, after: Configuration) -> N
     if gone:
         Member.objects.using(alias).filter(node_id__in=gone).delete()
     changed = [member for member in after.members if before.by_id.get(member.node_id) != member]
-    MEMBERS.upsert(
-        alias, [tuple(getattr(member, name) for name in MEMBER_COLUMNS) for member in changed]
-    )
+    rows = [tuple(getattr(member, name) for name in MEMBER_COLUMNS) for member in changed]
+    MEMBERS.upsert(alias, rows)

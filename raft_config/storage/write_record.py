@@ -47,8 +47,8 @@ class WriteRecord:
         monotonic: Callable[[], float] = time.monotonic,
     ) -> None:
         """Without `words`, only this process knows the record."""
-        own = [0] * WORDS
-        self._words = words or (lambda: own)
+        unshared_words = [0] * WORDS
+        self._words = words or (lambda: unshared_words)
         self._monotonic = monotonic
 
     @contextmanager
@@ -62,7 +62,8 @@ class WriteRecord:
         except DatabaseFailure as error:
             # A dropped connection says nothing about the next one. If the database is really
             # unreachable, every read shows that.
-            if (fault := fault_of(error)) is not WriteFault.AWAY:
+            fault = fault_of(error)
+            if fault is not WriteFault.AWAY:
                 words[FAILED] = self._now() * _PER_MILLISECOND + FAULTS.index(fault)
             raise
         finally:
@@ -83,9 +84,9 @@ class WriteRecord:
     def fault(self) -> WriteFault | None:
         """Return why writes currently fail, or None if no fault is known. Makes no query."""
         words = self._words()
-        failed_at, place = divmod(words[FAILED], _PER_MILLISECOND)
-        if self._age(failed_at) <= KEPT_SECONDS and place < len(FAULTS):
-            return FAULTS[place]
+        failed_at, position = divmod(words[FAILED], _PER_MILLISECOND)
+        if self._age(failed_at) <= KEPT_SECONDS and position < len(FAULTS):
+            return FAULTS[position]
         is_locked = LOCKED_SECONDS <= self._age(words[WAITING]) <= LONGEST_WAIT_SECONDS
         return WriteFault.LOCKED if is_locked else None
 

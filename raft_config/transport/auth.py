@@ -169,7 +169,7 @@ class Signer:
         if not (METHOD.fullmatch(method) and PATH.fullmatch(path)):
             raise AuthenticationError("Nodes do not send requests to this path.")
         claims = read_claims(REQUEST, headers)
-        caller = self._prove(REQUEST, (method, path), claims)
+        caller = self._verify_signature(REQUEST, (method, path), claims)
         self._check_addresses(claims, caller)
         self._check_clock(caller)
         _check_body(claims, caller, body)
@@ -194,7 +194,9 @@ class Signer:
         The reply's timestamp is not checked: it answers a request that was made a moment ago.
         """
         claims = read_claims(REPLY, headers)
-        caller = self._prove(REPLY, (f"{status:d}", request_headers["Signature"]), claims)
+        caller = self._verify_signature(
+            REPLY, (f"{status:d}", request_headers["Signature"]), claims
+        )
         self._check_addresses(claims, caller)
         expected = request_headers["Raft-Receiver"]
         if claims.sender != expected:
@@ -218,7 +220,9 @@ class Signer:
             "Signature": mac(self._keys[self.key_id], kind.base((*bound, *envelope), params)),
         }
 
-    def _prove(self, kind: SignatureForm, bound: tuple[str, str], claims: Claims) -> Caller:
+    def _verify_signature(
+        self, kind: SignatureForm, bound: tuple[str, str], claims: Claims
+    ) -> Caller:
         key = self._keys.get(claims.key_id)
         if key is None:
             _refuse(

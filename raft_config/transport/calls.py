@@ -132,10 +132,10 @@ class Digest:
     digest: str
 
 
-def read_reply(kind: type[T], peer: str, found: object) -> T:
+def read_reply(kind: type[T], peer: str, reply: object) -> T:
     """Decode the result of `Transport.call` as a `kind`. Raises UnusableAnswerError."""
     try:
-        return read(kind, found, is_newer=True)
+        return read(kind, reply, is_newer=True)
     except InvalidMessageError as error:
         raise unreadable(peer, error) from error
 

@@ -161,13 +161,13 @@ class HttpTransport:
 
     def certificate_expiry(self, receiver_id: str, base_url: str) -> float | None:
         """Ping the peer; return when its certificate expires, if it has one. Raises like `call`."""
-        found: list[float | None] = []
+        expiry_times: list[float | None] = []
 
         def inspect(response: Response) -> None:
-            found.append(sessions.certificate_expiry(response))
+            expiry_times.append(sessions.certificate_expiry(response))
 
         self._post(receiver_id, base_url, "ping", b"{}", self.timeout_seconds, inspect=inspect)
-        return found[0]
+        return expiry_times[0]
 
     def close(self) -> None:
         with self._lock:
@@ -214,7 +214,8 @@ class HttpTransport:
         except ValueError as error:
             raise PeerRejectedError(f"Node {receiver_id!r} at {url!r}: {error}") from error
         headers = {**tracing.headers(), **signed}
-        if name == "operate" and (language := get_language()):
+        language = get_language() if name == "operate" else None
+        if language:
             headers["Accept-Language"] = language  # the answer is a message for the operator
         try:
             response = sessions.post(self._session(base_url), url, body, headers, timeout_seconds)
@@ -227,7 +228,7 @@ class HttpTransport:
         finally:
             response.close()  # a connection whose reply was read to its end is kept anyway
         if "Signature" not in response.headers:
-            raise _unsigned(receiver_id, url, response, content)
+            raise _unsigned_error(receiver_id, url, response, content)
         # Duplicate headers are joined here, so they fail the signature check.
         self.signer.verify_reply(signed, response.status_code, response.headers, content)
         return response.status_code, content
@@ -242,12 +243,13 @@ class HttpTransport:
                     raise PeerRejectedError(str(error)) from error
             self._sessions[base_url] = session
             if len(self._sessions) > MAX_SESSIONS:
-                self._sessions.pop(next(iter(self._sessions))).close()
+                least_recent_url = next(iter(self._sessions))
+                self._sessions.pop(least_recent_url).close()
             return session
 
 
 def _failure(own_id: str, url: str, error: Exception) -> PeerError:
-    kind, cause = sessions.failure_of(error)
+    kind, cause = sessions.classify_failure(error)
     if kind is PeerSilentError:
         return kind(f"{url} does not answer in time.")
     if any(isinstance(argument, ssl.SSLCertVerificationError) for argument in cause.args):
@@ -263,28 +265,27 @@ def _failure(own_id: str, url: str, error: Exception) -> PeerError:
 
 def _read(url: str, response: Response, limit: int) -> bytes:
     """Return the body as it was sent, up to the limit."""
-    found = bytearray()
+    content = bytearray()
     try:
         # Read until the end: only then is a body that is shorter than its Content-Length detected.
-        while chunk := response.raw.read(limit + 1 - len(found), decode_content=False):
-            found += chunk
+        while chunk := response.raw.read(limit + 1 - len(content), decode_content=False):
+            content += chunk
             if response.raw.length_remaining == 0:
                 break
     except (HTTPError, OSError) as error:
         raise PeerUnavailableError(f"{url} broke off its reply: {error}") from error
-    if len(found) > limit:
+    if len(content) > limit:
         raise UnusableAnswerError(f"{url} answers with more than {limit} bytes.")
-    return bytes(found)
+    return bytes(content)
 
 
-def _unsigned(
+def _unsigned_error(
     receiver_id: str, url: str, response: Response, content: bytes
 ) -> PeerUnavailableError | PeerRejectedError:
     """Return the error for an unsigned reply, which anybody may have written."""
     status = response.status_code
-    text = (
-        f"{url} answered for node {receiver_id} with status {status}, unsigned: {_shown(content)}."
-    )
+    excerpt = _excerpt(content)
+    text = f"{url} answered for node {receiver_id} with status {status}, unsigned: {excerpt}."
     if status >= HTTPStatus.INTERNAL_SERVER_ERROR or status in _TEMPORARY:
         if status in _GATEWAY:
             return PeerUnavailableError(f"{text} {_NO_WEB_SERVER}")
@@ -299,14 +300,14 @@ def _unsigned(
     return PeerRejectedError(f"{text} {hint}")
 
 
-def _shown(content: bytes) -> str:
+def _excerpt(content: bytes) -> str:
     """Return the detail of a node's refusal, the title of a page, or else the body; escaped."""
     try:
         detail = load_json(content)["detail"]
     except (InvalidMessageError, KeyError, TypeError):
         title = _TITLE.search(content)
-        found = title[1].strip() if title else content
-        detail = found[:MAX_SHOWN].decode(errors="replace")
+        text = title[1].strip() if title else content
+        detail = text[:MAX_SHOWN].decode(errors="replace")
     return ascii(str(detail)[:MAX_SHOWN])
 
 

@@ -32,7 +32,7 @@ MAX_DETAIL: Final = 500
 
 _NodeIds = tuple[NodeId, ...]
 
-TRAVELLING: Final[Mapping[str, tuple[int, Mapping[str, Any]]]] = {
+FORWARDED_ERRORS: Final[Mapping[str, tuple[int, Mapping[str, Any]]]] = {
     "NotLeaderError": (409, {"leader_id": NodeId | None, "term": int}),
     "EntryLostError": (409, {"index": int, "term": int}),
     "MembershipError": (409, {}),
@@ -51,8 +51,8 @@ def reply_for(error: Exception) -> tuple[int, bytes] | None:
     """Return the status and body of the reply to an error, None for an unexpected one."""
     name = type(error).__name__
     facts: dict[str, Any] = {}
-    if name in TRAVELLING:
-        status, types = TRAVELLING[name]
+    if name in FORWARDED_ERRORS:
+        status, types = FORWARDED_ERRORS[name]
         facts = {fact: getattr(error, fact) for fact in types}
     elif isinstance(error, MessageRefusedError):
         status = error.http_status
@@ -68,17 +68,18 @@ def reply_for(error: Exception) -> tuple[int, bytes] | None:
 def error_in(peer: str, status: int, content: bytes) -> RaftConfigError:
     """Return the error that a peer's signed reply names, or a PeerError with its message."""
     try:
-        found = load_json(content)
-        name = found.get("error") if isinstance(found, dict) else None
+        reply = load_json(content)
+        name = reply.get("error") if isinstance(reply, dict) else None
         if name == ReplayedError.__name__:
             # Only the second copy was refused: the first may have stored a change.
             return UnusableAnswerError(str(peer_error(peer, status, content)))
-        if name not in list(TRAVELLING):
+        if name not in list(FORWARDED_ERRORS):
             return peer_error(peer, status, content)
-        made: Any = getattr(exceptions, found["error"])
-        _, types = TRAVELLING[found["error"]]
-        facts = [read(kind, found.get(fact)) for fact, kind in types.items()]
-        error: RaftConfigError = made(*facts) if facts else made(read(str, found.get("detail")))
+        error_class: Any = getattr(exceptions, reply["error"])
+        _, types = FORWARDED_ERRORS[reply["error"]]
+        facts = [read(kind, reply.get(fact)) for fact, kind in types.items()]
+        arguments = facts or [read(str, reply.get("detail"))]
+        error: RaftConfigError = error_class(*arguments)
     except InvalidMessageError:
         return peer_error(peer, status, content)
     return error
@@ -86,16 +87,16 @@ def error_in(peer: str, status: int, content: bytes) -> RaftConfigError:
 
 def peer_error(peer: str, status: int, content: bytes) -> PeerError:
     """Return the error for a peer that failed, or that refuses this node."""
-    says = _detail(content)
+    detail = _detail(content)
     if status >= HTTPStatus.INTERNAL_SERVER_ERROR:
-        return PeerUnavailableError(f"Node {peer} failed with status {status}: {says}")
-    return PeerRejectedError(f"Node {peer} refused with status {status}: {says}")
+        return PeerUnavailableError(f"Node {peer} failed with status {status}: {detail}")
+    return PeerRejectedError(f"Node {peer} refused with status {status}: {detail}")
 
 
 def _detail(content: bytes) -> str:
     """Return the message of one of our replies, or the first characters of any other."""
     try:
-        found = load_json(content)
-        return read(str, found.get("detail") if isinstance(found, dict) else None)
+        reply = load_json(content)
+        return read(str, reply.get("detail") if isinstance(reply, dict) else None)
     except InvalidMessageError:
         return ascii(content[:MAX_DETAIL].decode(errors="replace"))

@@ -85,18 +85,18 @@ class Claims(NamedTuple):
 
 def read_claims(kind: SignatureForm, headers: Mapping[str, str]) -> Claims:
     """What a message claims about itself. Raises AuthenticationError for any other form."""
-    given = {name.lower(): headers[name] for name in headers}
-    inputs = _match(given, "Signature-Input", kind.pattern)
+    lowercased = {name.lower(): headers[name] for name in headers}
+    inputs = _match(lowercased, "Signature-Input", kind.pattern)
     return Claims(
-        digest=_match(given, "Content-Digest", _DIGEST)[0],
-        cluster_id=_match(given, "Raft-Cluster", ID_PATTERN)[0],
-        sender=_match(given, "Raft-Sender", ID_PATTERN)[0],
-        receiver=_match(given, "Raft-Receiver", ID_PATTERN)[0],
+        digest=_match(lowercased, "Content-Digest", _DIGEST)[0],
+        cluster_id=_match(lowercased, "Raft-Cluster", ID_PATTERN)[0],
+        sender=_match(lowercased, "Raft-Sender", ID_PATTERN)[0],
+        receiver=_match(lowercased, "Raft-Receiver", ID_PATTERN)[0],
         params=inputs[1],
         created=int(inputs[2]),
         key_id=inputs[3],
         nonce=inputs[4],
-        signature=_match(given, "Signature", _SIGNATURE)[0],
+        signature=_match(lowercased, "Signature", _SIGNATURE)[0],
     )
 
 

@@ -45,7 +45,7 @@ MAX_CONNECTIONS: Final = 64
 """Idle connections that a session keeps to one host; more threads than that open new ones."""
 
 SEND_ERRORS: Final = (OSError, ValueError, urllib3_errors.HTTPError)
-"""What `post` raises; `failure_of` classifies it."""
+"""What `post` raises; `classify_failure` classifies it."""
 _FILE_ERRORS: Final = (FileNotFoundError, PermissionError, IsADirectoryError)
 _BROKEN_TLS: Final = ("BAD_RECORD_MAC", "UNEXPECTED_EOF_WHILE_READING", "(EOF)")
 """Signs of a broken connection, which says nothing about the certificates or the request."""
@@ -53,12 +53,12 @@ _BROKEN_TLS: Final = ("BAD_RECORD_MAC", "UNEXPECTED_EOF_WHILE_READING", "(EOF)")
 
 def make_session(config: RaftConfig) -> Session:
     """Return a session for one peer, the project's own if it has one. Raises ConfigurationError."""
-    given = config.session
-    if given is None:
+    option = config.session
+    if option is None:
         return default_session()
     try:
-        found = import_string(given) if isinstance(given, str) else given
-        session = found if isinstance(found, Session) else found()
+        source = import_string(option) if isinstance(option, str) else option
+        session = source if isinstance(source, Session) else source()
     except Exception as error:
         problem = f"does not return a session: {type(error).__name__}: {error}"
         raise ConfigurationError(name_of("SESSION"), problem) from error
@@ -85,11 +85,14 @@ class PeerSession(Session):
         """Send a request made by `post`; return the response with its body unread."""
         if url not in self._urls:
             self._urls[url] = Request(method, url).prepare().url
-        prepared, body = PreparedRequest(), options["data"]
-        prepared.method, prepared.url, prepared.body = method, self._urls[url], body
+        prepared = PreparedRequest()
+        body = options["data"]
+        prepared.method = method
+        prepared.url = self._urls[url]
+        prepared.body = body
         prepared.headers = options["headers"] | {"Content-Length": str(len(body))}
-        how = {name: options[name] for name in ("timeout", "verify", "cert")}
-        return self.get_adapter(url).send(prepared, stream=True, **how)
+        send_options = {name: options[name] for name in ("timeout", "verify", "cert")}
+        return self.get_adapter(url).send(prepared, stream=True, **send_options)
 
 
 def default_session() -> Session:
@@ -130,8 +133,10 @@ class PeerAdapter(HTTPAdapter):
     def build_response(self, req: PreparedRequest, resp: Any) -> Response:
         """Return a response with status, headers and the unread body."""
         response = Response()
-        response.request, response.raw = req, resp
-        response.status_code, response.headers = resp.status, resp.headers
+        response.request = req
+        response.raw = resp
+        response.status_code = resp.status
+        response.headers = resp.headers
         return response
 
     def close(self) -> None:
@@ -186,7 +191,7 @@ def certificate_expiry(response: Response) -> float | None:
         return None
 
 
-def failure_of(error: Exception) -> tuple[type[PeerError], BaseException]:
+def classify_failure(error: Exception) -> tuple[type[PeerError], BaseException]:
     """Return what the caller may conclude from an error of `post`, and the cause to show."""
     cause = _cause_of(error)
     if isinstance(cause, urllib3_errors.ConnectTimeoutError) or isinstance(error, ProxyError):

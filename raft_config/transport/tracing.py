@@ -52,10 +52,10 @@ def asking(name: str, peer: str) -> AbstractContextManager[object]:
 
 def headers() -> dict[str, str]:
     """Return the headers with which a peer continues this trace."""
-    found: dict[str, str] = {}
+    carrier: dict[str, str] = {}
     if is_traced():
-        _propagator.inject(found)
-    return found
+        _propagator.inject(carrier)
+    return carrier
 
 
 def answering(
@@ -69,14 +69,14 @@ def answering(
     return _span(f"raft_config.{name}", SpanKind.SERVER, {"raft_config.node": node_id}, parent)
 
 
-def carried(function: Callable[Arguments, None]) -> Callable[Arguments, None]:
+def with_current_trace(function: Callable[Arguments, None]) -> Callable[Arguments, None]:
     """Wrap a function so that another thread runs it within the current trace."""
     if not is_traced():
         return function
-    found = context.get_current()
+    trace_context = context.get_current()
 
     def call(*args: Arguments.args, **kwargs: Arguments.kwargs) -> None:
-        token = context.attach(found)
+        token = context.attach(trace_context)
         try:
             function(*args, **kwargs)
         finally:

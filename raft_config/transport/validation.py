@@ -36,10 +36,10 @@ def load_json(body: bytes) -> Any:
         raise InvalidMessageError(f"The body is not JSON as nodes write it: {error}") from error
 
 
-def read(kind: type[T], found: object, *, is_newer: bool = False) -> T:
+def read(kind: type[T], data: object, *, is_newer: bool = False) -> T:
     """Decode the result of `load_json` as a `kind`; `is_newer` ignores unknown fields."""
     try:
-        return _DECODERS[is_newer].decode(kind, found)
+        return _DECODERS[is_newer].decode(kind, data)
     except ValueError as error:
         refuse(str(error)[:MAX_PROBLEM])
 
@@ -49,10 +49,10 @@ def refuse(problem: str) -> NoReturn:
 
 
 def _object(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
-    found = dict(pairs)
-    if len(found) != len(pairs):
+    content = dict(pairs)
+    if len(content) != len(pairs):
         refuse("a key appears twice")
-    return found
+    return content
 
 
 def _refuse_number(digits: str) -> NoReturn:

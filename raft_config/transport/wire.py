@@ -68,20 +68,20 @@ def encode_envelope(envelope: Envelope) -> bytes:
 
 def decode_envelope(body: bytes) -> Envelope:
     """Return the envelope in a body. Raises InvalidMessageError."""
-    found = read(dict, load_json(body))
-    is_newer = read(int, found.get("version")) > PROTOCOL_VERSION
-    sent = read(_Body, found, is_newer=is_newer)
+    content = read(dict, load_json(body))
+    is_newer = read(int, content.get("version")) > PROTOCOL_VERSION
+    sent = read(_Body, content, is_newer=is_newer)
     if sent.type not in _MESSAGES:
         refuse(f"there is no message {sent.type[:40]!r}")
     return Envelope(
-        sent.sender,
-        sent.sender_incarnation,
-        sent.recipient,
-        sent.recipient_incarnation,
-        sent.version,
-        read(_MESSAGES[sent.type], sent.message, is_newer=is_newer),
-        sent.generation,
-        sent.saves,
+        sender=sent.sender,
+        sender_incarnation=sent.sender_incarnation,
+        recipient=sent.recipient,
+        recipient_incarnation=sent.recipient_incarnation,
+        version=sent.version,
+        message=read(_MESSAGES[sent.type], sent.message, is_newer=is_newer),
+        generation=sent.generation,
+        saves=sent.saves,
     )
 
 
@@ -91,6 +91,7 @@ def decode_reply(request: Envelope, body: bytes) -> Envelope:
     if (reply.sender, reply.recipient) != (request.recipient, request.sender):
         raise InvalidMessageError("The reply's envelope and its signature name different nodes.")
     if not isinstance(reply.message, (ANSWERS[type(request.message)], messages.Rejected)):
-        found, asked = type(reply.message).__name__, type(request.message).__name__
-        raise InvalidMessageError(f"{found} is not a reply to {asked}.")
+        reply_type = type(reply.message).__name__
+        request_type = type(request.message).__name__
+        raise InvalidMessageError(f"{reply_type} is not a reply to {request_type}.")
     return reply

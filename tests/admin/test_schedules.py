@@ -14,7 +14,7 @@ from raft_config.exceptions import NotLeaderError, OutcomeUnknownError
 from raft_config.models import ScheduledChange
 from raft_config.node.node import get_node
 from raft_config.proposals import cancel_schedule
-from raft_config.storage.journal_tables import Measured
+from raft_config.storage.journal_tables import Measurements
 from raft_config.writing import delivery, proposals
 
 from ..support.html_forms import read_form
@@ -68,7 +68,7 @@ def test_node_that_nothing_drives_tells_why_a_change_is_late(editor, plan, setti
     assert "raft_node" not in editor.text(SCHEDULES)
     plan(LIMIT=30)
     assert "Start raft_node" in editor.text(SCHEDULES)
-    get_node().journal.rings.measure((time.time(), Measured(ticks=1)))
+    get_node().journal.rings.measure((time.time(), Measurements(ticks=1)))
     assert "Start raft_node" not in editor.text(SCHEDULES)
 
 

@@ -14,7 +14,7 @@ from raft_config.cluster.operate import leadership
 from raft_config.cluster.report import status
 from raft_config.core.events import Drain
 from raft_config.exceptions import RolledBackError
-from raft_config.storage.journal_tables import Measured
+from raft_config.storage.journal_tables import Measurements
 from raft_config.storage.local.version_file import version_file_of
 
 from ..cluster.conftest import let_take_over
@@ -187,7 +187,9 @@ def test_driver_can_stop_while_its_database_fails(node):
 
 def test_driver_that_was_late_once_is_reported_for_half_a_minute_only(node):
     """A deploy waits for that, and an idle node stores its next samples a minute later."""
-    node.journal.rings.measure((node.clock(), Measured(lateness_seconds=9, ticks=1, late_ticks=1)))
+    node.journal.rings.measure(
+        (node.clock(), Measurements(lateness_seconds=9, ticks=1, late_ticks=1))
+    )
     assert status.read().is_late
     node.clock.skipped += status.DRIVER_SECONDS
     assert not status.read().is_late

@@ -107,8 +107,8 @@ def send_before_the_commit() -> None:
     journal = "self.journal = Journal("
     edit(runtime.BaseNode.__init__, journal, f"self.storage.owner = self; {journal}")()
     sent = "(effect.envelope for effect in effects if type(effect).__name__ == 'Send')"
-    early = f"stored.end(), [self.owner._send(envelope, stored.state) for envelope in {sent}]"
-    edit(DatabaseStorage._commit, "stored.end()", early)()
+    sends = f"[self.owner._send(envelope, transaction.state) for envelope in {sent}]"
+    edit(DatabaseStorage._commit, "transaction.end()", f"transaction.end(), {sends}")()
 
 
 MUTANTS: dict[str, Mutant] = {
@@ -167,8 +167,8 @@ MUTANTS: dict[str, Mutant] = {
     "vote not stored": Mutant(
         edit(
             node_row.encode_changes,
-            "for n in replaced if",
-            'for n in replaced if n != "voted_for" and',
+            "for name in replaced if",
+            'for name in replaced if name != "voted_for" and',
         ),
         test="tests/storage/test_durability.py"
         "::test_vote_that_was_expected_to_be_nothing_is_durable_all_the_same",
@@ -178,7 +178,11 @@ MUTANTS: dict[str, Mutant] = {
         test="tests/core/test_commit.py::test_promise_is_durable[a vote]",
     ),
     "signature not checked": Mutant(
-        edit(Signer._prove, "if not hmac.compare_digest(mac(key, base), claims.signature)", "if 0"),
+        edit(
+            Signer._verify_signature,
+            "if not hmac.compare_digest(mac(key, base), claims.signature)",
+            "if 0",
+        ),
         test="tests/transport/test_auth.py",
     ),
     "leader without a majority keeps accepting": Mutant(
@@ -199,7 +203,7 @@ MUTANTS: dict[str, Mutant] = {
         test="tests/core/test_replication.py",
     ),
     "unreachable node leads on": Mutant(
-        edit(reachability.ReachabilityCheck._note, "answers if answers or", "True if answers or"),
+        edit(reachability.ReachabilityCheck._count_ping, "return is_answered", "return True"),
         test="tests/node/test_node.py"
         "::test_node_that_its_own_url_does_not_answer_may_not_lead_until_it_does",
     ),

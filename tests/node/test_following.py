@@ -4,20 +4,20 @@ import threading
 from types import SimpleNamespace
 
 from raft_config.exceptions import PeerSilentError
-from raft_config.node.following import Elsewhere, Following
+from raft_config.node.following import PeerProgress, PeerProgressPoller
 
 from ..support.peers import eventually
 
 
 def test_answer_outlasts_its_source_but_not_a_restore():
-    sources = {"b": lambda: Elsewhere(900)}
-    following = Following(lambda _state: sources)
+    sources = {"b": lambda: PeerProgress(900)}
+    following = PeerProgressPoller(lambda _state: sources)
     before, restored = (SimpleNamespace(lineage=("life", name)) for name in ("old", "new"))
     eventually(lambda: following.furthest(before).last_applied)
     sources.clear()
 
-    assert following.furthest(before) == Elsewhere(900)
-    assert following.furthest(restored) == Elsewhere()
+    assert following.furthest(before) == PeerProgress(900)
+    assert following.furthest(restored) == PeerProgress()
 
 
 def test_caller_does_not_wait_again_for_a_frozen_source(monkeypatch):
@@ -29,7 +29,7 @@ def test_caller_does_not_wait_again_for_a_frozen_source(monkeypatch):
         ended.append(True)
         raise PeerSilentError("no answer")
 
-    following = Following(lambda _state: {"b": frozen})
+    following = PeerProgressPoller(lambda _state: {"b": frozen})
     state = SimpleNamespace(lineage=("life", "first"))
     monkeypatch.setattr("raft_config.node.following.POLL_SECONDS", 0.0)
     monkeypatch.setattr("raft_config.node.following.WAIT_SECONDS", 0.0)

@@ -53,7 +53,7 @@ from raft_config.node.node import Node, get_node
 from raft_config.node.notifications import announce
 from raft_config.node.raft import FRESH_SECONDS
 from raft_config.state_machine import Command, digest_of, encode_command
-from raft_config.storage.journal_tables import Rings
+from raft_config.storage.journal_tables import JournalTables
 from raft_config.storage.local.version_file import VersionFile, version_file_of
 from raft_config.writing import leader_client
 
@@ -765,7 +765,7 @@ class Queue:
 @pytest.fixture
 def reads(leader, monkeypatch):
     """The linearizable reads that begin from now on; `reads.hold` lets each wait for `let_go`."""
-    load = leader.storage.load_sound
+    load = leader.storage.load_unless_rolled_back
     found = SimpleNamespace(begun=0, let_go=threading.Event(), queue=Queue())
     found.let_go.set()
     monkeypatch.setattr(leader._reads, "_beginning", found.queue)
@@ -775,7 +775,7 @@ def reads(leader, monkeypatch):
         assert found.let_go.wait(20)
         return load()
 
-    monkeypatch.setattr(leader.storage, "load_sound", note)
+    monkeypatch.setattr(leader.storage, "load_unless_rolled_back", note)
     return found
 
 
@@ -826,7 +826,7 @@ def test_read_on_a_follower_names_the_leader(node):
 def framed_by(call):
     """The statements that a step takes, and whether its commit was flushed; no event is noted."""
     stop_periodic_check()
-    with patch.object(Rings, "note"), statements() as found:
+    with patch.object(JournalTables, "note"), statements() as found:
         call()
     is_relaxed = any("NORMAL" in statement or "OFF" in statement for statement in found.frame)
     return list(found), not is_relaxed

@@ -395,7 +395,7 @@ def test_wait_for_a_place_in_a_pooler_is_no_part_of_connecting(database, monkeyp
 
 
 def read_with(work, _monkeypatch):
-    refresher().poller.call(work, lambda _: True, poller.Patience(PATIENCE_SECONDS))
+    refresher().poller.call(work, lambda _: True, poller.WaitBudget(PATIENCE_SECONDS))
 
 
 def connect_with(work, monkeypatch):

@@ -138,8 +138,8 @@ def test_open_result_is_distinguished_from_other_failures(storage):
         writer.join()
         with pytest.raises(OperationalError) as caught:
             storage.perform(Tick(), **AT, likely_durable=True)
-    assert durability.shows_old_rows(caught.value)
-    assert not durability.shows_old_rows(OperationalError("disk I/O error"))
+    assert durability.is_stale_read_error(caught.value)
+    assert not durability.is_stale_read_error(OperationalError("disk I/O error"))
 
 
 def write_apart():

@@ -3,7 +3,13 @@
 import pytest
 
 from raft_config.models import Event, Sample
-from raft_config.storage.journal_tables import KEPT_EVENTS, SAMPLE_SECONDS, SAMPLES, Measured, Rings
+from raft_config.storage.journal_tables import (
+    KEPT_EVENTS,
+    SAMPLE_SECONDS,
+    SAMPLES,
+    JournalTables,
+    Measurements,
+)
 
 from .helpers import RELAXED, statements
 
@@ -14,7 +20,7 @@ HOUR = SAMPLES * SAMPLE_SECONDS
 
 @pytest.fixture
 def rings():
-    return Rings("default")
+    return JournalTables("default")
 
 
 def test_events_come_newest_first_and_the_oldest_are_forgotten(rings):
@@ -38,10 +44,10 @@ def test_event_is_one_relaxed_commit(rings):
 
 def test_what_processes_measure_in_the_same_seconds_is_added_up(rings):
     rings.measure(
-        (101.0, Measured(commit_index=7, writes=2, write_seconds=0.5, slowest_seconds=0.4))
+        (101.0, Measurements(commit_index=7, writes=2, write_seconds=0.5, slowest_seconds=0.4))
     )
     rings.measure(
-        (109.9, Measured(commit_index=5, writes=1, write_seconds=0.1, slowest_seconds=0.1))
+        (109.9, Measurements(commit_index=5, writes=1, write_seconds=0.1, slowest_seconds=0.1))
     )
     (only,) = rings.samples(110.0)
     assert (only.at, only.commit_index, only.writes) == (100.0, 7, 3)
@@ -50,7 +56,7 @@ def test_what_processes_measure_in_the_same_seconds_is_added_up(rings):
 
 def test_slot_is_written_over_an_hour_later_so_that_the_table_never_grows(rings):
     for at in (100.0, 110.0, 100.0 + HOUR):
-        rings.measure((at, Measured(writes=1)))
+        rings.measure((at, Measurements(writes=1)))
     assert Sample.objects.count() == 2
     assert [(sample.at, sample.writes) for sample in rings.samples(105.0 + HOUR)] == [
         (110.0, 1),
@@ -60,15 +66,15 @@ def test_slot_is_written_over_an_hour_later_so_that_the_table_never_grows(rings)
 
 def test_samples_older_than_an_hour_or_from_the_future_are_left_out(rings):
     for at in (100.0, 110.0, 120.0):
-        rings.measure((at, Measured(writes=1)))
+        rings.measure((at, Measurements(writes=1)))
     assert [sample.at for sample in rings.samples(119.0)] == [100.0, 110.0]
     assert rings.samples(200.0 + HOUR) == []
 
 
 def test_sample_is_one_relaxed_commit(rings):
-    rings.measure((100.0, Measured()))
+    rings.measure((100.0, Measurements()))
     with statements() as found:
-        rings.measure((101.0, Measured(writes=1)))
+        rings.measure((101.0, Measurements(writes=1)))
     assert found == ["SELECT sample", "UPDATE sample"]
     assert found.frame == RELAXED
 

@@ -139,9 +139,9 @@ def test_node_that_saves_while_somebody_looks_is_no_older_copy(node, monkeypatch
 
 def test_another_life_of_the_database_counts_anew(node):
     elect(node)
-    assert node.storage.load_sound().is_leader
+    assert node.storage.load_unless_rolled_back().is_leader
     NodeRow.objects.all().delete()
-    assert node.storage.load_sound() is None
+    assert node.storage.load_unless_rolled_back() is None
     assert node.state.current_term == 0
     assert node.storage.rolled_back() is None
 

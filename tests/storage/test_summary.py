@@ -6,7 +6,7 @@ from django.test.utils import CaptureQueriesContext
 
 from raft_config.core.log import Entry
 from raft_config.models import Node
-from raft_config.storage.journal_tables import Rings
+from raft_config.storage.journal_tables import JournalTables
 
 from .helpers import follower, state_of, statements, storage_of
 
@@ -17,7 +17,7 @@ NOW = 100.0
 
 @pytest.fixture
 def rings():
-    return Rings("default")
+    return JournalTables("default")
 
 
 def test_summary_counts_the_stored_entries_and_their_bytes_in_one_query():

@@ -113,7 +113,7 @@ def test_only_a_node_with_the_right_certificate_gets_through(transport, tmp_path
 def test_reply_damaged_within_tls_does_not_say_what_the_peer_did():
     reason = SSLError(ssl.SSLError(1, "[SSL: DECRYPTION_FAILED_OR_BAD_RECORD_MAC]"))
     error = requests.exceptions.SSLError(MaxRetryError(None, "/raft", reason))
-    assert sessions.failure_of(error) == (PeerUnavailableError, reason)
+    assert sessions.classify_failure(error) == (PeerUnavailableError, reason)
 
 
 def test_file_of_a_certificate_that_is_missing_is_named(transport):

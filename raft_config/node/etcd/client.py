@@ -104,10 +104,11 @@ class EtcdClient:
         endpoints = self.options.endpoints
         if len(endpoints) > 1 and time.monotonic() > self._answered_at + TRUSTED_SECONDS:
             self._preferred = self._first_to_answer()
-        for place in range(self._preferred, self._preferred + len(endpoints)):
+        for attempt in range(self._preferred, self._preferred + len(endpoints)):
+            position = attempt % len(endpoints)
             try:
-                answer = self._call(endpoints[place % len(endpoints)], path, content)
-            except PeerUnavailableError as error:  # noqa: PERF203 - try the next one
+                answer = self._call(endpoints[position], path, content)
+            except PeerUnavailableError as error:  # try the next one
                 problems.append(error)
             except RaftConfigError as error:
                 if _all_unreached(problems):
@@ -116,7 +117,7 @@ class EtcdClient:
                 reasons = "; ".join(map(localized_message, [*problems, error]))
                 raise PeerUnavailableError(SILENCE, problems=reasons) from error
             else:
-                self._preferred, self._answered_at = place % len(endpoints), time.monotonic()
+                self._preferred, self._answered_at = position, time.monotonic()
                 return answer
         reasons = "; ".join(map(localized_message, problems))
         if _all_unreached(problems):
@@ -128,11 +129,11 @@ class EtcdClient:
         endpoints = self.options.endpoints
         outcomes: SimpleQueue[int | PeerUnavailableError] = SimpleQueue()
 
-        def try_member(place: int) -> None:
-            outcome: int | PeerUnavailableError = place
+        def try_member(position: int) -> None:
+            outcome: int | PeerUnavailableError = position
             try:
                 read = {"key": encoded(f"{self.options.prefix}/tail".encode())}
-                self._call(endpoints[place], "kv/range", read)
+                self._call(endpoints[position], "kv/range", read)
             except PeerUnavailableError as error:
                 outcome = error
             except RaftConfigError:
@@ -178,7 +179,8 @@ class EtcdClient:
         response = self._post(endpoint, "watch", content, SILENCE_SECONDS)
         try:
             for line in filter(None, response.iter_lines(STREAMED_BYTES)):
-                if "canceled" in json.loads(line).get("result", {"canceled": True}):
+                message = json.loads(line)
+                if "canceled" in message.get("result", {"canceled": True}):
                     return
                 yield
         except sessions.SEND_ERRORS as error:
@@ -218,7 +220,8 @@ class EtcdClient:
         headers = {}
         if self.options.user and not path.startswith("auth/"):
             headers["Authorization"] = self._token or self._log_in(endpoint)
-        own = self.options
+        options = self.options
+        cert = (options.cert, options.key) if options.key else options.cert
         try:
             return sessions.post(
                 self._session,
@@ -226,8 +229,8 @@ class EtcdClient:
                 json.dumps(content).encode(),
                 headers,
                 timeout_seconds,
-                verify=own.ca or None,
-                cert=(own.cert, own.key) if own.key else own.cert or None,
+                verify=options.ca or None,
+                cert=cert or None,
             )
         except sessions.SEND_ERRORS as error:
             raise _failure(endpoint, error) from error
@@ -246,25 +249,25 @@ def _all_unreached(problems: Iterable[PeerUnavailableError]) -> bool:
 def _answer(endpoint: str, status: int, body: bytes) -> Answer:
     """The content of an answer. Raises as `EtcdClient.request`."""
     try:
-        found = dict(json.loads(body))
+        content = dict(json.loads(body))
     except (ValueError, TypeError):  # not a JSON object, so this is not etcd
-        found = {}
-    if status == HTTPStatus.OK and found.keys() & ETCD_RESPONSE_KEYS:
-        return found
-    code = found.get("code")
-    says = found.get("message") or ascii(body[:MAX_SHOWN].decode(errors="replace"))
-    if code == UNAUTHENTICATED or says in OLD_TOKENS:
-        raise _TokenExpiredError(says)
-    if says == "etcdserver: request is too large":
+        content = {}
+    if status == HTTPStatus.OK and content.keys() & ETCD_RESPONSE_KEYS:
+        return content
+    code = content.get("code")
+    message = content.get("message") or ascii(body[:MAX_SHOWN].decode(errors="replace"))
+    if code == UNAUTHENTICATED or message in OLD_TOKENS:
+        raise _TokenExpiredError(message)
+    if message == "etcdserver: request is too large":
         raise InvalidCommandError(
             noop("The change is larger than etcd accepts (--max-request-bytes).")
         )
-    facts = {"endpoint": endpoint, "status": status, "says": says}
-    if says == LEARNER:
+    facts = {"endpoint": endpoint, "status": status, "says": message}
+    if message == LEARNER:
         raise PeerUnreachableError(
             noop("%(endpoint)s is a learner, and does not answer requests"), endpoint=endpoint
         )
-    if says == OUT_OF_SPACE:
+    if message == OUT_OF_SPACE:
         raise OutOfSpaceError(
             noop(
                 "etcd at %(endpoint)s has reached its quota, so nothing can be changed. Compact "
@@ -272,7 +275,7 @@ def _answer(endpoint: str, status: int, body: bytes) -> Answer:
             ),
             endpoint=endpoint,
         )
-    if says == TOO_MANY_REQUESTS:
+    if message == TOO_MANY_REQUESTS:
         raise UnavailableError(
             noop("etcd at %(endpoint)s is overloaded. Nothing was changed; try again later."),
             endpoint=endpoint,
@@ -281,8 +284,8 @@ def _answer(endpoint: str, status: int, body: bytes) -> Answer:
         raise PeerUnavailableError(
             noop("%(endpoint)s answers with status %(status)d: %(says)s"), **facts
         )
-    refused = _PermissionDeniedError if code == PERMISSION_DENIED else PeerRejectedError
-    raise refused(
+    error_class = _PermissionDeniedError if code == PERMISSION_DENIED else PeerRejectedError
+    raise error_class(
         noop(
             "%(endpoint)s answers with status %(status)d: %(says)s. Correct RAFT_CONFIG['ETCD'], "
             "or what its user may do there."
@@ -292,7 +295,7 @@ def _answer(endpoint: str, status: int, body: bytes) -> Answer:
 
 
 def _failure(endpoint: str, error: Exception) -> PeerError:
-    kind, cause = sessions.failure_of(error)
+    kind, cause = sessions.classify_failure(error)
     if kind is PeerRejectedError:
         return kind(
             noop(

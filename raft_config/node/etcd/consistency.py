@@ -13,9 +13,11 @@ def require_same(state: NodeState, log: LogView, page: LogPage, etcd: EtcdLog) -
     configuration = state.configuration
     if not configuration.is_unknown and configuration.generation != page.identity.generation:
         raise etcd.foreign_log_error()
-    last, found = state.last_log_index, dict(page.entries)
-    ours = log.entries(last, max_entries=1, max_bytes=1) if last in found else ()
-    if page.tail < last or (ours and ours[0].command != found[last]):
+    last = state.last_log_index
+    etcd_commands = dict(page.entries)
+    ours = log.entries(last, max_entries=1, max_bytes=1) if last in etcd_commands else ()
+    is_last_different = bool(ours) and ours[0].command != etcd_commands[last]
+    if page.tail < last or is_last_different:
         raise PeerRejectedError(
             noop(
                 "etcd has lost entries that node %(node)s has applied, through %(index)d. If "
@@ -27,7 +29,7 @@ def require_same(state: NodeState, log: LogView, page: LogPage, etcd: EtcdLog) -
             index=last,
             prefix=etcd.prefix,
         )
-    if page.snapshot.index <= last < page.tail and last + 1 not in found:
+    if page.snapshot.index <= last < page.tail and last + 1 not in etcd_commands:
         raise PeerRejectedError(
             noop(
                 "etcd has lost entry %(index)d of %(tail)d: keys under %(prefix)s were deleted. On "

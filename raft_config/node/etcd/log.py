@@ -103,20 +103,25 @@ class EtcdLog:
         entries = self._range("log/" + _number(start), "log0", limit=limit)
         keys = [self._range(key) for key in ("life", "tail", "snapshot", "generation")]
         answer = self._txn([], [*keys, entries])
-        life, tail, snapshot, whose, found = (_found(response) for response in answer["responses"])
+        life, tail, snapshot, generation, stored = map(_decode_pairs, answer["responses"])
         if not life:
             return None
-        identity = _life(life[0][1])  # first, because another format may have other keys
-        if not (tail and snapshot and whose):
+        identity = _decode_identity(life[0][1])  # first, because another format may have other keys
+        if not (tail and snapshot and generation):
             raise self._damaged_log_error()
         self._tail = int(tail[0][1])
-        numbered = tuple((int(key[-20:]), value) for key, value in found)
+        numbered = [(int(key[-20:]), command) for key, command in stored]
+        first_index = numbered[0][0] if numbered else 0
+        consecutive = []
+        for expected_index, (index, command) in enumerate(numbered, first_index):
+            if index == expected_index:
+                consecutive.append((index, command))
         return LogPage(
-            identity,
-            self._tail,
-            EtcdSnapshot(**json.loads(snapshot[0][1])),
-            tuple(pair for place, pair in enumerate(numbered) if pair[0] == numbered[0][0] + place),
-            has_ended=whose[0][1] == MOVED,
+            identity=identity,
+            tail=self._tail,
+            snapshot=EtcdSnapshot(**json.loads(snapshot[0][1])),
+            entries=tuple(consecutive),
+            has_ended=generation[0][1] == MOVED,
         )
 
     def chunk(self, snapshot: EtcdSnapshot, offset: int, place: str = "chunk/") -> bytes:
@@ -126,7 +131,10 @@ class EtcdLog:
     def snapshot_data(self, snapshot: EtcdSnapshot, place: str = "chunk/") -> bytes:
         """The whole snapshot. Raises UnavailableError if another one is replacing it now."""
         data = b""
-        while len(data) < snapshot.size_bytes and (chunk := self.chunk(snapshot, len(data), place)):
+        while len(data) < snapshot.size_bytes:
+            chunk = self.chunk(snapshot, len(data), place)
+            if not chunk:
+                break
             data += chunk
         if digest_of(data) != snapshot.digest:
             raise UnavailableError(noop("The snapshot in etcd is being replaced; try again."))
@@ -134,9 +142,10 @@ class EtcdLog:
 
     def moved(self) -> MovedLog | None:
         """The end of this log, if it was moved to another engine."""
-        if (found := self._value("moved")) is None:
+        value = self._value("moved")
+        if value is None:
             return None
-        content = json.loads(found)
+        content = json.loads(value)
         snapshot = EtcdSnapshot(**content["snapshot"])
         return MovedLog(snapshot, content["generation"], tuple(content["members"]))
 
@@ -146,8 +155,8 @@ class EtcdLog:
         return int(index), int(values_hash)
 
     def _value(self, name: str) -> bytes | None:
-        found = self.client.request("kv/range", {"key": self._encoded(name)}).get("kvs")
-        return decoded(found[0]["value"]) if found else None
+        pairs = self.client.request("kv/range", {"key": self._encoded(name)}).get("kvs")
+        return decoded(pairs[0]["value"]) if pairs else None
 
     # -- writing
 
@@ -155,7 +164,7 @@ class EtcdLog:
         """Publish a hash for other nodes to compare, unless a later one is there."""
         content = f"{_number(index)} {values_hash}".encode()
         # etcd compares strings, so the numbers have leading zeros.
-        is_later = {**self._is("hash", _number(index).encode()), "result": "LESS"}
+        is_later = {**self._has_value("hash", _number(index).encode()), "result": "LESS"}
         self._txn([is_later], [self._put("hash", content)])
 
     def append(self, commands: Sequence[bytes], generation: str, *, after: int = 0) -> int | None:
@@ -170,7 +179,7 @@ class EtcdLog:
         first = max(self._tail, after) + 1
         last = first + len(commands) - 1
         conditions = [
-            self._is("tail", str(first - 1).encode()),
+            self._has_value("tail", str(first - 1).encode()),
             {**self._compare("log/" + _number(first)), "target": "VERSION", "version": "0"},
         ]
         puts = [
@@ -178,36 +187,36 @@ class EtcdLog:
             for index, command in enumerate(commands, first)
         ]
         puts.append(self._put("tail", str(last).encode()))
-        stored = self._range("log/" + _number(first), "log/" + _number(last + 1))
-        keys = [self._range("generation"), self._range("tail"), stored]
+        read_entries = self._range("log/" + _number(first), "log/" + _number(last + 1))
+        keys = [self._range("generation"), self._range("tail"), read_entries]
         try:
-            answer = self._txn([self._is_of(generation), *conditions], puts, instead=keys)
+            answer = self._txn([self._has_generation(generation), *conditions], puts, instead=keys)
         except OutOfSpaceError:
             # etcd stores the request that exceeds its quota, but answers as if it had refused it.
-            found = self._txn([], [stored])["responses"][0]
-            if [value for _, value in _found(found)] != list(commands):
+            response = self._txn([], [read_entries])["responses"][0]
+            if [value for _, value in _decode_pairs(response)] != list(commands):
                 raise
             answer = {"succeeded": True}
         if answer.get("succeeded"):
             self._tail = last
             return first
-        whose, tail, found = (_found(response) for response in answer["responses"])
-        if bool(whose) != bool(tail):
+        stored_generation, tail, entries = map(_decode_pairs, answer["responses"])
+        if bool(stored_generation) != bool(tail):
             raise self._damaged_log_error()
-        self._require(whose, generation)
+        self._require_generation(stored_generation, generation)
         self._tail = int(tail[0][1])
-        return first if [value for _, value in found] == list(commands) else None
+        return first if [value for _, value in entries] == list(commands) else None
 
     def create(self, identity: LogIdentity, data: bytes) -> bool:
         """Create the log with a first snapshot; return False if there is a log already."""
         snapshot = self._store_chunks(identity.index, Spool([data]))
         is_new = {**self._compare("life"), "target": "VERSION", "version": "0"}
         puts = [
-            self._put("life", _dumped(asdict(identity))),
+            self._put("life", _canonical_json(asdict(identity))),
             self._put("generation", identity.generation.encode()),
             self._put("tail", str(identity.index).encode()),
             self._put("hash", f"{_number(0)} 0".encode()),
-            self._put("snapshot", _dumped(asdict(snapshot))),
+            self._put("snapshot", _canonical_json(asdict(snapshot))),
             self._put("all_announce", b""),
         ]
         return bool(self._txn([is_new], puts).get("succeeded"))
@@ -220,14 +229,14 @@ class EtcdLog:
         snapshot = self._store_chunks(index, data)
         own_chunks = f"chunk/{snapshot.digest}"
         writes = [
-            self._put("snapshot", _dumped(asdict(snapshot))),
+            self._put("snapshot", _canonical_json(asdict(snapshot))),
             self._delete("log/", "log/" + _number(keep_from)),
             # Also delete the chunks of abandoned uploads. An upload in progress fails at its end.
             self._delete("chunk/", f"{own_chunks}/"),
             self._delete(f"{own_chunks}0", "chunk0"),
         ]
-        is_same = self._is("snapshot", _dumped(asdict(page.snapshot)))
-        answer = self._txn([self._is_of(page.identity.generation), is_same], writes)
+        is_same = self._has_value("snapshot", _canonical_json(asdict(page.snapshot)))
+        answer = self._txn([self._has_generation(page.identity.generation), is_same], writes)
         return bool(answer.get("succeeded"))
 
     def move_away(
@@ -240,9 +249,12 @@ class EtcdLog:
             "generation": new_generation,
             "members": sorted(members),
         }
-        conditions = [self._is_of(generation), self._is("tail", str(index).encode())]
+        conditions = [
+            self._has_generation(generation),
+            self._has_value("tail", str(index).encode()),
+        ]
         # Every later append finds another generation, and is refused.
-        ends = [self._put("moved", _dumped(content)), self._put("generation", MOVED)]
+        ends = [self._put("moved", _canonical_json(content)), self._put("generation", MOVED)]
         return bool(self._txn(conditions, ends).get("succeeded"))
 
     def _store_chunks(self, index: int, data: Spool, place: str = "chunk/") -> EtcdSnapshot:
@@ -251,12 +263,12 @@ class EtcdLog:
             self.client.request("kv/put", {"key": key, "value": encoded(value)})
         return EtcdSnapshot(index, data.size_bytes, data.digest)
 
-    def _require(self, found: Sequence[tuple[str, bytes]], generation: str) -> None:
-        if not found:
+    def _require_generation(self, stored: Sequence[tuple[str, bytes]], generation: str) -> None:
+        if not stored:
             raise self.missing_log_error()
-        if found[0][1] == MOVED:
+        if stored[0][1] == MOVED:
             raise self.moved_log_error()
-        if found[0][1] != generation.encode():
+        if stored[0][1] != generation.encode():
             raise self.foreign_log_error()
 
     def _damaged_log_error(self) -> PeerRejectedError:
@@ -315,11 +327,11 @@ class EtcdLog:
     def _compare(self, name: str) -> Answer:
         return {"key": self._encoded(name), "result": "EQUAL"}
 
-    def _is(self, name: str, value: bytes) -> Answer:
+    def _has_value(self, name: str, value: bytes) -> Answer:
         return {**self._compare(name), "target": "VALUE", "value": encoded(value)}
 
-    def _is_of(self, generation: str) -> Answer:
-        return self._is("generation", generation.encode())
+    def _has_generation(self, generation: str) -> Answer:
+        return self._has_value("generation", generation.encode())
 
     def _put(self, name: str, value: bytes) -> Answer:
         return {"request_put": {"key": self._encoded(name), "value": encoded(value)}}
@@ -351,7 +363,7 @@ def _chunk_key(digest: str, offset: int) -> str:
     return f"{digest}/{_number(offset)}"
 
 
-def _found(response: Mapping[str, Any]) -> list[tuple[str, bytes]]:
+def _decode_pairs(response: Mapping[str, Any]) -> list[tuple[str, bytes]]:
     """Keys and values of a range within a transaction."""
     return [
         (decoded(pair["key"]).decode(), decoded(pair.get("value", "")))
@@ -359,15 +371,15 @@ def _found(response: Mapping[str, Any]) -> list[tuple[str, bytes]]:
     ]
 
 
-def _life(value: bytes) -> LogIdentity:
-    found = json.loads(value)
-    if found["format"] != FORMAT:
+def _decode_identity(value: bytes) -> LogIdentity:
+    content = json.loads(value)
+    if content["format"] != FORMAT:
         raise UnavailableError(
             noop("etcd keeps a log of format %(format)s: upgrade this node."),
-            format=found["format"],
+            format=content["format"],
         )
-    return LogIdentity(**found)
+    return LogIdentity(**content)
 
 
-def _dumped(content: Mapping[str, Any]) -> bytes:
+def _canonical_json(content: Mapping[str, Any]) -> bytes:
     return json.dumps(content, sort_keys=True, separators=(",", ":")).encode()

@@ -59,7 +59,7 @@ from ...storage.machines.registry import names_of_machines
 from ...storage.spool import Spool
 from ...storage.tallies import Tallies
 from ...transport.client import transport_for
-from ..following import Elsewhere, Source
+from ..following import PeerProgress, Source
 from ..group_commit import Answered, GroupCommit
 from ..node import Node
 from .consistency import require_same
@@ -134,7 +134,7 @@ class EtcdNode(Node):
         The index is valid only if etcd still has the log that this node follows: a log that was
         restored or recreated may be shorter than what is applied here.
         """
-        state = self._following()
+        state = self._followed_state()
         page = self.etcd.read(max(1, state.last_log_index), limit=2)
         if page is None:
             raise self.etcd.missing_log_error()
@@ -153,7 +153,7 @@ class EtcdNode(Node):
 
     def _append(self, commands: tuple[bytes, ...]) -> Answered:
         deadline = self.monotonic() + self.config.write_timeout_seconds
-        state = self._following()
+        state = self._followed_state()
         generation = state.configuration.generation
         attempts = 0
         while True:
@@ -167,7 +167,7 @@ class EtcdNode(Node):
                     noop("Too many changes are made at the same time; try again later.")
                 )
 
-    def _following(self) -> NodeState:
+    def _followed_state(self) -> NodeState:
         """The state, after a first pull if this node does not follow etcd yet."""
         if ETCD not in self.state.configuration.by_id:
             self.pull()
@@ -176,21 +176,21 @@ class EtcdNode(Node):
     def _sources_of(self, state: NodeState) -> dict[str, Source]:
         return {ETCD: own_connections(self.config.database)(partial(self._ask_etcd, state))}
 
-    def _ask_etcd(self, state: NodeState) -> Elsewhere:
+    def _ask_etcd(self, state: NodeState) -> PeerProgress:
         page = self.etcd.read(max(1, state.last_log_index), limit=2)
         if page is None:
             raise self.etcd.missing_log_error()
         is_same_generation = page.identity.generation == state.configuration.generation
         if is_same_generation and page.tail < state.last_log_index:
-            return Elsewhere()  # etcd has lost entries, so it has nothing newer than this node
+            return PeerProgress()  # etcd has lost entries, so it has nothing newer than this node
         with suppress(DatabaseFailure):  # then the tail alone decides
             if self.storage.halted_by() and not self._is_another_node_applying():
-                return Elsewhere()
+                return PeerProgress()
             try:
                 require_same(state, self.storage.log, page, self.etcd)
             except PeerRejectedError:  # etcd continues with another log
-                return Elsewhere(state.last_applied + 1)
-        return Elsewhere(page.tail)
+                return PeerProgress(state.last_applied + 1)
+        return PeerProgress(page.tail)
 
     def _is_another_node_applying(self) -> bool:
         nodes = self.roster.read().nodes
@@ -200,7 +200,7 @@ class EtcdNode(Node):
 
     def older_members(self, version: int) -> dict[str, int]:
         """Only the nodes whose drivers are running are known."""
-        self._following()  # otherwise the log of a new cluster would not exist yet
+        self._followed_state()  # otherwise the log of a new cluster would not exist yet
         return self.roster.older_than(version)
 
     def keys_of_others(self) -> dict[str, tuple[str, ...]]:
@@ -224,7 +224,7 @@ class EtcdNode(Node):
                 name="describe",
             )
         # Query in a separate thread: a survey's thread would leave its database connection open.
-        query_in_thread(self.config.database, self.last_index, None)
+        query_in_thread(self.config.database, self.last_index, seconds=None)
         is_needed = names_of_machines() or refresher_of(self.config).poll_result().has_rollout
         nodes = self.roster.read().nodes if is_needed else {}
         return describe_etcd(self.config, self.etcd, nodes)
@@ -235,13 +235,22 @@ class EtcdNode(Node):
         has_rollout = refresher_of(self.config).poll_result(waits=False).has_rollout
         tallies = Tallies(self.config.database).current(self.clock()) if has_rollout else ()
         # etcd keeps every revision, so the larger the counts are, the less often they are written.
-        self._tallies = tuple(
-            next((known for known in self._tallies if tally.is_close_to(known)), tally)
-            for tally in tallies
-        )
+        self._tallies = tuple(self._tally_to_announce(tally) for tally in tallies)
         return Announcement(
-            __version__, PROTOCOL_VERSION, is_halted, key_ids(), digests, self._tallies
+            release=__version__,
+            version=PROTOCOL_VERSION,
+            is_halted=is_halted,
+            encryption_keys=key_ids(),
+            machine_digests=digests,
+            tallies=self._tallies,
         )
+
+    def _tally_to_announce(self, tally: Tally) -> Tally:
+        """Return the tally that was announced before, if this one has hardly grown since."""
+        for announced in self._tallies:
+            if tally.is_close_to(announced):
+                return announced
+        return tally
 
     # -- pulling what etcd has
 
@@ -257,14 +266,17 @@ class EtcdNode(Node):
     def pull(self) -> None:
         """Store and apply all that etcd has now."""
         with self._pulling:
-            while not self._pull_some():
-                pass
+            is_done = False
+            while not is_done:
+                is_done = self._pull_some()
 
     def _pull_through(self, index: int) -> None:
         """Pull until `index` is applied, unless another thread has already done so."""
         with self._pulling:
-            while self.storage.version() < index and not self._pull_some():
-                pass
+            while self.storage.version() < index:
+                is_done = self._pull_some()
+                if is_done:
+                    break
 
     def _pull_some(self) -> bool:
         """Pull one page of the log; return whether it was the last."""
@@ -280,15 +292,22 @@ class EtcdNode(Node):
         if start <= page.snapshot.index and (not entries or entries[0].index > start):
             # Announce the commit index first, or the snapshot would count as the latest values.
             if page.tail > page.snapshot.index:
-                self._receive(page.identity, AppendEntries(page.identity.term, 0, 0, (), page.tail))
+                heartbeat = AppendEntries(
+                    term=page.identity.term,
+                    prev_log_index=0,
+                    prev_log_term=0,
+                    entries=(),
+                    leader_commit=page.tail,
+                )
+                self._receive(page.identity, heartbeat)
             self._install(page)
             return False
-        last = page.identity.term, state.last_log_index, state.last_log_term
+        term_and_last_entry = page.identity.term, state.last_log_index, state.last_log_term
         rest_seconds = self.config.timing.rest_interval_seconds
         if not rest_seconds or state.last_applied < page.tail:
-            self._receive(page.identity, AppendEntries(*last, entries, page.tail))
+            self._receive(page.identity, AppendEntries(*term_and_last_entry, entries, page.tail))
         elif not self._has_heard_within(state, rest_seconds):  # spares the disk a write
-            self._receive(page.identity, Rest(*last, round(1000 * rest_seconds)))
+            self._receive(page.identity, Rest(*term_and_last_entry, round(1000 * rest_seconds)))
         self._compared = state.last_log_index + len(entries)
         after = self.state
         self._trim_if_due(after, page)
@@ -313,8 +332,10 @@ class EtcdNode(Node):
                 node=self.node_id,
             )
         # Read our own last entry too, to compare it; once is enough while nothing goes wrong.
-        known, self._compared = state.last_log_index == self._compared, -1
-        page = self.etcd.read(max(1, state.last_log_index + known))
+        is_compared = state.last_log_index == self._compared
+        self._compared = -1
+        start = state.last_log_index + 1 if is_compared else state.last_log_index
+        page = self.etcd.read(max(1, start))
         if page is None:
             if state.configuration.by_id:
                 raise self.etcd.missing_log_error()
@@ -347,7 +368,13 @@ class EtcdNode(Node):
         self, identity: LogIdentity, message: AppendEntries | InstallSnapshot | Rest
     ) -> Message:
         envelope = Envelope(
-            ETCD, "", self.node_id, "", PROTOCOL_VERSION, message, identity.generation
+            sender=ETCD,
+            sender_incarnation="",
+            recipient=self.node_id,
+            recipient_incarnation="",
+            version=PROTOCOL_VERSION,
+            message=message,
+            generation=identity.generation,
         )
         answer = self.receive(envelope).message
         if isinstance(answer, Rejected):

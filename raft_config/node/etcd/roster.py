@@ -58,7 +58,7 @@ class Announcement:
 
 
 @dataclass(frozen=True, slots=True)
-class Attendance:
+class RegisteredNodes:
     """The nodes whose drivers run, as of one revision of etcd."""
 
     announced: Mapping[str, Announcement]
@@ -70,10 +70,10 @@ class Attendance:
 
     @property
     def nodes(self) -> Mapping[str, Announcement]:
-        return {
-            **self.announced,
-            **({self.unannounced: Announcement()} if self.unannounced else {}),
-        }
+        nodes = dict(self.announced)
+        if self.unannounced:
+            nodes[self.unannounced] = Announcement()
+        return nodes
 
     @property
     def first(self) -> str:
@@ -90,13 +90,17 @@ class Roster:
     """Reads and writes the keys in the module's docstring, for one process of a node."""
 
     def __init__(
-        self, client: EtcdClient, prefix: str, node_id: str, own: Callable[[], Announcement]
+        self,
+        client: EtcdClient,
+        prefix: str,
+        node_id: str,
+        make_announcement: Callable[[], Announcement],
     ) -> None:
         self._client = client
         self._prefix = prefix
         self._node_id = node_id
-        self._own = own
-        self._seen = Attendance({}, {}, "", do_all_announce=False)
+        self._make_announcement = make_announcement
+        self._seen = RegisteredNodes({}, {}, "", do_all_announce=False)
         self._seen_at = self._announced_at = -math.inf
 
     @property
@@ -121,7 +125,7 @@ class Roster:
             default=FIRST_VERSION,
         )
 
-    def read(self) -> Attendance:
+    def read(self) -> RegisteredNodes:
         """The nodes that are registered now. Linearizable; raises as `EtcdClient.request`."""
         now = time.monotonic()
         ranges = [
@@ -129,23 +133,30 @@ class Roster:
             {"key": self._key("leader")},
             {"key": self._key("all_announce")},
         ]
-        answer = self._client.request("kv/txn", {"success": [{"request_range": r} for r in ranges]})
-        nodes, leader, mark = (
+        reads = [{"request_range": key_range} for key_range in ranges]
+        answer = self._client.request("kv/txn", {"success": reads})
+        nodes, leader, all_announce = (
             response["response_range"].get("kvs", ()) for response in answer["responses"]
         )
         stored = {decoded(pair["key"]).decode().rpartition("/")[2]: pair for pair in nodes}
-        found = {node_id: _announcement(pair) for node_id, pair in stored.items()}
+        announcements = {node_id: _announcement(pair) for node_id, pair in stored.items()}
 
         def rank(node_id: str) -> tuple[bool, int, int]:
             """Halted nodes last; the oldest protocol first, as all can read its snapshots."""
-            own = found[node_id]
-            return own.is_halted, own.version, int(stored[node_id]["create_revision"])
+            announcement = announcements[node_id]
+            return (
+                announcement.is_halted,
+                announcement.version,
+                int(stored[node_id]["create_revision"]),
+            )
 
-        seen = Attendance(
-            announced={node_id: found[node_id] for node_id in sorted(found, key=rank)},
-            leases={node_id: pair.get("lease", "") for node_id, pair in stored.items()},
+        ranked = {node_id: announcements[node_id] for node_id in sorted(announcements, key=rank)}
+        leases = {node_id: pair.get("lease", "") for node_id, pair in stored.items()}
+        seen = RegisteredNodes(
+            announced=ranked,
+            leases=leases,
             unannounced=decoded(leader[0]["value"]).decode() if leader else "",
-            do_all_announce=bool(mark),
+            do_all_announce=bool(all_announce),
         )
         self._seen, self._seen_at = seen, now
         return seen
@@ -156,17 +167,19 @@ class Roster:
         A node that has died stays the leader until its lease expires. Then the next node leads.
         """
         deadline = time.monotonic() + 3 * LEASE_SECONDS
-        seconds_left: dict[str, int] = {}
-        while (seen := self.read()).leader and time.monotonic() < deadline:
+        previous_ttls: dict[str, int] = {}
+        while True:
+            seen = self.read()
+            if not seen.leader or time.monotonic() >= deadline:
+                raise UnavailableError(noop("No driver is registered in etcd."))
             if seen.unannounced or seen.leader == self._node_id:
                 return seen.leader
             lease = seen.leases[seen.leader]
-            left = int(self._client.request("lease/timetolive", {"ID": lease}).get("TTL", 0))
-            if left > seconds_left.get(lease, math.inf):
+            ttl = int(self._client.request("lease/timetolive", {"ID": lease}).get("TTL", 0))
+            if ttl > previous_ttls.get(lease, math.inf):
                 return seen.leader
-            seconds_left[lease] = left
+            previous_ttls[lease] = ttl
             time.sleep(ROSTER_POLL_SECONDS)
-        raise UnavailableError(noop("No driver is registered in etcd."))
 
     def older_than(self, version: int) -> dict[str, int]:
         """The nodes that cannot apply a command of this version, with the version that each speaks.
@@ -199,18 +212,20 @@ class Roster:
         now = time.monotonic()
         if now < self._announced_at + RENEWED_SECONDS:
             return
-        seen, own = self.read(), self._own()
+        seen = self.read()
+        announcement = self._make_announcement()
         if seen.unannounced and seen.do_all_announce:
             self._client.request("kv/deleterange", {"key": self._key("all_announce")})
-        known = seen.leases.get(self._node_id, "")
-        lease = self._renewed(known)
-        if (lease, own) != (known, seen.announced.get(self._node_id)):
-            key, value = self._key(f"nodes/{self._node_id}"), encoded(dump_json(own).encode())
+        old_lease = seen.leases.get(self._node_id, "")
+        lease = self._renew_or_grant(old_lease)
+        if (lease, announcement) != (old_lease, seen.announced.get(self._node_id)):
+            key = self._key(f"nodes/{self._node_id}")
+            value = encoded(dump_json(announcement).encode())
             self._client.request("kv/put", {"key": key, "value": value, "lease": lease})
             self.read()
         self._announced_at = now  # not after an error, or the next call would seem to succeed
 
-    def _renewed(self, lease: str) -> str:
+    def _renew_or_grant(self, lease: str) -> str:
         """Renew the lease and return it, or return a new one if it has expired."""
         if lease:
             answer = self._client.request("lease/keepalive", {"ID": lease})

@@ -32,10 +32,13 @@ def describe_etcd(
     checked_index, published_hash = log.published_hash()
     status = log.client.status(log.client.endpoint)
     digests = [digest for node in nodes.values() for digest in node.machine_digests]
-    tallies = [tally for id_, node in nodes.items() for tally in node.tallies or [Tally(id_)]]
+    tallies: list[Tally] = []
+    for node_id, node in nodes.items():
+        tallies.extend(node.tallies or [Tally(node_id)])
+    without_tallies = [node_id for node_id, node in nodes.items() if node.tallies is None]
     return {
         **json.loads(dump_json({"machine_digests": digests, "counts": tallies})),
-        "without_tallies": [node_id for node_id, node in nodes.items() if node.tallies is None],
+        "without_tallies": without_tallies,
         "node_id": ETCD,
         "incarnation": "",
         "generation": page.identity.generation,
@@ -70,29 +73,29 @@ def describe_etcd(
 def endpoints_of(log: EtcdLog) -> Iterator[tuple[str, str, str]]:
     """For each endpoint: its URL, its state, and what is wrong ("" if nothing is)."""
     for endpoint in log.client.options.endpoints:
-        yield endpoint, *_state_of(log, endpoint)
+        yield endpoint, *_describe_endpoint(log, endpoint)
 
 
-def _state_of(log: EtcdLog, endpoint: str) -> tuple[str, str]:
+def _describe_endpoint(log: EtcdLog, endpoint: str) -> tuple[str, str]:
     try:
-        found = log.client.status(endpoint)
+        status = log.client.status(endpoint)
     except RaftConfigError as error:
         return "", localized_message(error)
-    if not found:
+    if not status:
         return _("etcd answers, but shows its state only to users with the role root"), ""
-    header = found.get("header", {})
-    is_leader = found.get("leader") == header.get("member_id")
-    text = (
-        _("etcd %(release)s leads term %(term)s, revision %(revision)s, %(size).1f MB")
-        if is_leader
-        else _("etcd %(release)s follows in term %(term)s, revision %(revision)s, %(size).1f MB")
-    ) % {
-        "release": found.get("version", "?"),
-        "term": found.get("raftTerm", "?"),
+    header = status.get("header", {})
+    is_leader = status.get("leader") == header.get("member_id")
+    if is_leader:
+        text = _("etcd %(release)s leads term %(term)s, revision %(revision)s, %(size).1f MB")
+    else:
+        text = _("etcd %(release)s follows in term %(term)s, revision %(revision)s, %(size).1f MB")
+    text %= {
+        "release": status.get("version", "?"),
+        "term": status.get("raftTerm", "?"),
         "revision": header.get("revision", "?"),
-        "size": int(found.get("dbSize", 0)) / 1e6,
+        "size": int(status.get("dbSize", 0)) / 1e6,
     }
-    problems = list(found.get("errors", ()))
-    if found.get("leader", "0") == "0":
+    problems = list(status.get("errors", ()))
+    if status.get("leader", "0") == "0":
         problems.append(_("it has no leader"))
     return text, "; ".join(problems)

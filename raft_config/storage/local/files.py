@@ -45,10 +45,11 @@ def map_words(path: str, count: int) -> tuple[memoryview, int]:
         descriptor = os.open(path, flags | os.O_CREAT, 0o600)
     try:
         _share_like_folder(descriptor, Path(path).parent)
-        found, size = os.fstat(descriptor), count * WORD_BYTES
-        if found.st_size < size:
-            os.write(descriptor, bytes(size - found.st_size))
-        return memoryview(mmap.mmap(descriptor, size)).cast("Q"), found.st_ino
+        status = os.fstat(descriptor)
+        size = count * WORD_BYTES
+        if status.st_size < size:
+            os.write(descriptor, bytes(size - status.st_size))
+        return memoryview(mmap.mmap(descriptor, size)).cast("Q"), status.st_ino
     finally:
         os.close(descriptor)
 
@@ -72,16 +73,17 @@ def _share_like_folder(descriptor: int, folder: Path) -> None:
     """
     if not hasattr(os, "geteuid"):
         return  # on Windows, a file inherits the rights of its folder
-    found, around = os.fstat(descriptor), folder.stat()
-    is_ours = os.geteuid() in (0, found.st_uid)
+    file_status = os.fstat(descriptor)
+    folder_status = folder.stat()
+    is_ours = os.geteuid() in (0, file_status.st_uid)
     # A hard link may be a trick to make root change the owner of another file.
-    if not is_ours or found.st_nlink > 1 or around.st_mode & stat.S_IWOTH:
+    if not is_ours or file_status.st_nlink > 1 or folder_status.st_mode & stat.S_IWOTH:
         return
     with suppress(OSError):  # a file system without owners, or a group that the owner is not in
-        owner = around.st_uid if os.geteuid() == 0 else -1
-        if (found.st_uid, found.st_gid) != (around.st_uid, around.st_gid):
-            os.fchown(descriptor, owner, around.st_gid)
-        if around.st_mode & stat.S_IWGRP:
+        owner = folder_status.st_uid if os.geteuid() == 0 else -1
+        if (file_status.st_uid, file_status.st_gid) != (folder_status.st_uid, folder_status.st_gid):
+            os.fchown(descriptor, owner, folder_status.st_gid)
+        if folder_status.st_mode & stat.S_IWGRP:
             os.fchmod(descriptor, 0o660)
 
 
@@ -136,20 +138,21 @@ def _adopt_file_of_0_1(folder: Path, node_id: str, incarnation: str, path: Path)
 
     Create a hard link, so that processes of both versions share the file during a rolling restart.
     """
-    found: dict[int, Path] = {}
-    for saves in folder.glob(f"raft_config-{node_id}-{'?' * 16}.version.saves"):
+    files_by_count: dict[int, Path] = {}
+    for saves_file in folder.glob(f"raft_config-{node_id}-{'?' * 16}.version.saves"):
         with suppress(OSError):
-            word = int.from_bytes(saves.read_bytes()[:WORD_BYTES], sys.byteorder)
-            found[saves_in(word, incarnation)] = saves
-    most = max(found, default=0)
-    if not most:
+            word = int.from_bytes(saves_file.read_bytes()[:WORD_BYTES], sys.byteorder)
+            files_by_count[saves_in(word, incarnation)] = saves_file
+    highest_count = max(files_by_count, default=0)
+    if not highest_count:
         return
-    before = found[most] if path.suffix == ".saves" else found[most].with_suffix("")
+    saves_file = files_by_count[highest_count]
+    old_path = saves_file if path.suffix == ".saves" else saves_file.with_suffix("")
     with suppress(FileExistsError, FileNotFoundError):
         try:
-            os.link(before, path)
+            os.link(old_path, path)
         except PermissionError:  # a file system without links
-            shutil.copyfile(before, path)
+            shutil.copyfile(old_path, path)
 
 
 def saves_in(word: int, incarnation: str) -> int:
@@ -172,28 +175,29 @@ def is_in_memory(connection: BaseDatabaseWrapper) -> bool:
 
 def database_file(alias: str) -> str:
     """Return the database file's path with symlinks resolved; the other files are beside it."""
-    return str(_files_of(alias)[0])
+    return str(_database_and_wal(alias)[0])
 
 
 def wal_path(alias: str) -> Path:
-    return _files_of(alias)[1]
+    return _database_and_wal(alias)[1]
 
 
 def last_write(alias: str) -> tuple[tuple[int, int], ...]:
     """A value that changes when any program commits; faster than a query."""
-    found = []
-    for path in _files_of(alias):
+    stamps = []
+    for path in _database_and_wal(alias):
         with suppress(FileNotFoundError):
             status = path.stat()
-            found.append((status.st_ino, status.st_mtime_ns))
-    return tuple(found)
+            stamps.append((status.st_ino, status.st_mtime_ns))
+    return tuple(stamps)
 
 
-def _files_of(alias: str) -> tuple[Path, Path]:
+def _database_and_wal(alias: str) -> tuple[Path, Path]:
     return _files_named(str(connection_of(alias).settings_dict["NAME"]))
 
 
 @lru_cache(maxsize=8)
 def _files_named(name: str) -> tuple[Path, Path]:
-    found = os.path.realpath(unquote(urlsplit(name).path) if name.startswith("file:") else name)
-    return Path(found), Path(f"{found}-wal")
+    path = unquote(urlsplit(name).path) if name.startswith("file:") else name
+    real_path = os.path.realpath(path)
+    return Path(real_path), Path(f"{real_path}-wal")

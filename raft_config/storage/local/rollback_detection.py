@@ -92,12 +92,14 @@ class RollbackDetector:
             file = _SavesFile(os.getpid(), incarnation, path, [0] * WORDS)
         elif time.monotonic() < self._check_at:
             return file.words
+        if file.path:
+            file = self._map_if_replaced(file)
         # Replace `_file` in one step, and only after mapping: another thread may be reading it.
-        self._file = file = self._mapped(file) if file.path else file
+        self._file = file
         self._check_at = time.monotonic() + CHECK_SECONDS
         return file.words
 
-    def _mapped(self, file: _SavesFile) -> _SavesFile:
+    def _map_if_replaced(self, file: _SavesFile) -> _SavesFile:
         """Map the file again if it was replaced, carrying over any higher counts."""
         with suppress(OSError):
             if file.inode and Path(file.path).stat().st_ino == file.inode:
@@ -113,9 +115,9 @@ class RollbackDetector:
                     error,
                 )
             return file
-        for place, word in enumerate(file.words):
-            if saves_in(word, file.incarnation) > saves_in(words[place], file.incarnation):
-                words[place] = word
+        for position, word in enumerate(file.words):
+            if saves_in(word, file.incarnation) > saves_in(words[position], file.incarnation):
+                words[position] = word
         return replace(file, path=path, words=words, inode=inode)
 
 

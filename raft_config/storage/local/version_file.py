@@ -72,7 +72,8 @@ class VersionFile:
     def follow(self, incarnation: str) -> None:
         """Switch to the file that belongs to this incarnation."""
         if incarnation != self._incarnation:
-            self._incarnation, self._check_at = incarnation, 0.0
+            self._incarnation = incarnation
+            self._check_at = 0.0
         self._check_if_due()
 
     def current_words(self) -> Words:
@@ -153,7 +154,9 @@ class VersionFile:
                     if self.words[TOKEN] == MOVED:  # by another node that had no row yet
                         self.words[TOKEN] = new_token()
                     return
-        before, self._path = (self._path, self.words), path
+        old_path = self._path
+        old_words = self.words
+        self._path = path
         try:
             self.words, self._inode = map_words(path, WORDS)
         except OSError as error:
@@ -161,13 +164,15 @@ class VersionFile:
                 logger.warning(
                     "The version file %s cannot be used (%s), so a change made by another process "
                     "is seen after up to %g s. Make it writable for every process of the node.",
-                    *(path, error, CHECK_SECONDS),
+                    path,
+                    error,
+                    CHECK_SECONDS,
                 )
                 self.words, self._inode = _unshared_words(), -1
-                before[1][TOKEN] = new_token()
+                old_words[TOKEN] = new_token()
             return
         # Readers still watch the old words. Change the old token, so that they load again.
-        before[1][TOKEN] = new_token() if before[0] in ("", path) else MOVED
+        old_words[TOKEN] = new_token() if old_path in ("", path) else MOVED
 
 
 def _unshared_words() -> Words:
@@ -188,10 +193,10 @@ def version_file_of(config: RaftConfig) -> VersionFile:
     """The version file of this process. A forked child shares the mapped words."""
     place = connections.settings[config.database]["NAME"]
     key = (config.version_file, config.database, place, config.node_id)
-    found = _files.get(key)
-    if found is None:
-        found = _files.setdefault(key, VersionFile(config))
-    return found
+    file = _files.get(key)
+    if file is None:
+        file = _files.setdefault(key, VersionFile(config))
+    return file
 
 
 def note_served(**_: object) -> None:

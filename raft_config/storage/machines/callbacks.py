@@ -34,7 +34,7 @@ class _Queue:
 
 
 @lru_cache(maxsize=1)
-def _queue_of(_pid: int) -> _Queue:
+def _queue_for_process(_pid: int) -> _Queue:
     return _Queue()
 
 
@@ -58,7 +58,7 @@ def callbacks_deferred(alias: str, *, dropped: bool = False) -> Iterator[None]:
 
     def on_commit(func: Callable[[], object], robust: bool = False) -> None:  # noqa: ARG001, FBT001, FBT002 - as Django has it
         if not dropped:
-            after_commit(lambda: _queue_of(os.getpid()).add(func), robust=True)
+            after_commit(lambda: _queue_for_process(os.getpid()).add(func), robust=True)
 
     with ExitStack() as stack:
         for connection in connections.all():  # Connections are per thread.
@@ -70,4 +70,4 @@ def callbacks_deferred(alias: str, *, dropped: bool = False) -> Iterator[None]:
 def wait_for_callbacks(seconds: float) -> None:
     """Wait for the callbacks that this process has queued, unless called from a callback."""
     if not threading.current_thread().name.startswith(THREAD):
-        wait(_queue_of(os.getpid()).latest, seconds)
+        wait(_queue_for_process(os.getpid()).latest, seconds)

@@ -17,7 +17,7 @@ from ...state_machine import MachineCommand
 from ..queries import vendor_of
 from ..vendors import Vendor
 from .callbacks import callbacks_deferred
-from .failures import described, is_fault_of_node, is_local_database_error
+from .failures import describe_error, is_fault_of_node, is_local_database_error
 from .registry import Machine, machine_named
 
 MAX_RESULT_CHARACTERS: Final = 64 * 1024
@@ -36,16 +36,16 @@ def apply_command(alias: str, index: int, command: MachineCommand, *, again: boo
     if machine is None:
         return ""
     vendor = vendor_of(alias)
-    statements = _Statements(vendor)
+    recorder = _ErrorRecorder(vendor)
     try:
         with (
             transaction.atomic(using=alias),
             vendor.constraints_checked(),
-            vendor.connection.execute_wrapper(statements),
+            vendor.connection.execute_wrapper(recorder),
             callbacks_deferred(alias, dropped=again),
         ):
-            result = _result_of(machine, index, json.loads(command.text))
-            statements.raise_what_was_caught()
+            result = _apply_and_encode(machine, index, json.loads(command.text))
+            recorder.raise_what_was_caught()
     except SnapshotError:
         raise
     except Exception as error:
@@ -53,7 +53,8 @@ def apply_command(alias: str, index: int, command: MachineCommand, *, again: boo
 
         if isinstance(error, SoftTimeLimitExceeded):
             raise  # This worker had to stop here; the next one applies the entry.
-        if (fault := statements.fault) and vendor.connection.get_rollback():
+        fault = recorder.fault
+        if fault and vendor.connection.get_rollback():
             # The error aborted the whole transaction, as a deadlock does in MySQL. The next
             # transaction retries the command.
             raise fault from fault.__cause__
@@ -66,7 +67,7 @@ def apply_command(alias: str, index: int, command: MachineCommand, *, again: boo
                 ),
                 machine=command.machine,
                 command=shortened(command.text),
-                problem=described(fault or error),
+                problem=describe_error(fault or error),
             ) from error
         messages = error.messages if isinstance(error, ValidationError) else [str(error)]
         text = "; ".join(messages) or type(error).__name__
@@ -79,7 +80,7 @@ def shortened(text: str) -> str:
     return text if len(text) <= SHOWN_CHARACTERS else f"{text[:SHOWN_CHARACTERS]}…"
 
 
-def _result_of(machine: Machine, index: int, command: Any) -> str:
+def _apply_and_encode(machine: Machine, index: int, command: Any) -> str:
     with (
         writable(),
         # One node may apply the command within the web request that sent it. That request's
@@ -94,7 +95,7 @@ def _result_of(machine: Machine, index: int, command: Any) -> str:
     return result
 
 
-class _Statements:
+class _ErrorRecorder:
     """An execute wrapper that records database errors, including those that `apply` catches."""
 
     def __init__(self, vendor: Vendor) -> None:
@@ -107,14 +108,14 @@ class _Statements:
     def __call__(self, execute: Callable[..., Any], statement: str, *more: Any) -> Any:
         try:
             self._vendor.require_undoable(statement)
-            found = execute(statement, *more)
+            result = execute(statement, *more)
         except DatabaseFailure as error:
             self._unhandled = self._unhandled or error
             if self.fault is None and is_local_database_error(error):
                 self.fault = error
             raise
         self._unhandled = None
-        return found
+        return result
 
     def raise_what_was_caught(self) -> None:
         """Re-raise an error that `apply` caught, if returning a result would hide lost changes."""

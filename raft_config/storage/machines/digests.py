@@ -19,7 +19,7 @@ from ...models import MachineDigest
 from ...state_machine import digest_of
 from ..durability import node_transaction
 from ..node_row import NodeRow
-from .failures import described
+from .failures import describe_error
 from .registry import Machine, machine_named, names_of_machines
 
 logger = logging.getLogger("raft_config.storage")
@@ -51,33 +51,38 @@ def note_applied(alias: str, index: int) -> None:
     if index % CHECKED_ENTRIES == 0 and names_of_machines():
         # A failed query must not abort the caller's transaction.
         with transaction.atomic(using=alias):
-            found = _digests()
+            digests = _compute_digests()
             transaction.set_rollback(True, using=alias)
-        _store(alias, index, found, kept=[])
+        _store(alias, index, digests, kept=[])
 
 
 def take_digests(alias: str) -> None:
     """Compute digests without the lock; store them unless entries were applied meanwhile."""
+    if not names_of_machines():
+        return
     row = NodeRow(alias)
-    before = row.read_committed(("incarnation", "last_applied")) if names_of_machines() else None
+    before = row.read_committed(("incarnation", "last_applied"))
     if before is None or not before["last_applied"]:
         return
-    index, found = before["last_applied"], _digests()
+    index = before["last_applied"]
+    digests = _compute_digests()
     with node_transaction(alias):
-        now = row.lock()
-        if now is None or any(now[name] != before[name] for name in before):
+        current = row.lock()
+        if current is None or any(current[name] != before[name] for name in before):
             return
         known = set(MachineDigest.objects.using(alias).values_list("index", flat=True))
         # An idle node drops its earlier digests, which would be stale after a repair or a change of
         # format.
         checked = [] if index in known else [index - index % CHECKED_ENTRIES]
-        _store(alias, index, found, kept=checked)
+        _store(alias, index, digests, kept=checked)
 
 
 def _store(alias: str, index: int, digests: dict[str, str], kept: list[int]) -> None:
-    replaced = MachineDigest.objects.using(alias).exclude(index__in=[*{*kept} - {index}])
+    kept_indexes = list(set(kept) - {index})
+    replaced = MachineDigest.objects.using(alias).exclude(index__in=kept_indexes)
     rows = {(name, index, digest) for name, digest in digests.items()}
-    if {*replaced.values_list("machine", "index", "digest")} != rows:  # idle: no write
+    stored_rows = set(replaced.values_list("machine", "index", "digest"))
+    if stored_rows != rows:  # idle: no write
         replaced.delete()
         MachineDigest.objects.using(alias).bulk_create(
             MachineDigest(machine=name, index=index, digest=digest)
@@ -85,15 +90,15 @@ def _store(alias: str, index: int, digests: dict[str, str], kept: list[int]) -> 
         )
 
 
-def _digests() -> dict[str, str]:
-    found = {}
+def _compute_digests() -> dict[str, str]:
+    digests = {}
     for name in names_of_machines():
         try:
             with translation.override(None), timezone.override(None):
-                found[name] = digest_of(_comparable(cast("Machine", machine_named(name))))
+                digests[name] = digest_of(_comparable(cast("Machine", machine_named(name))))
         except Exception as error:  # noqa: BLE001, PERF203 - the project's code; it must stop nothing
-            logger.debug("The state machine %s cannot be compared: %s", name, described(error))
-    return found
+            logger.debug("The state machine %s cannot be compared: %s", name, describe_error(error))
+    return digests
 
 
 def _comparable(machine: Machine) -> bytes:
@@ -114,4 +119,6 @@ def _unordered(value: Any, *, is_row: bool = False) -> Any:
     if not isinstance(value, list):
         return value
     items = [_unordered(inner, is_row=True) for inner in value]
-    return items if is_row else sorted(items, key=lambda inner: json.dumps(inner, sort_keys=True))
+    if is_row:
+        return items
+    return sorted(items, key=lambda inner: json.dumps(inner, sort_keys=True))

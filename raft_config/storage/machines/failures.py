@@ -24,6 +24,6 @@ def is_local_database_error(error: BaseException) -> bool:
     return not vendor_raising(error).is_caused_by_command(error)
 
 
-def described(error: BaseException) -> str:
+def describe_error(error: BaseException) -> str:
     """Return the error's class and message, on one line."""
     return " ".join(f"{type(error).__name__}: {error}".split())

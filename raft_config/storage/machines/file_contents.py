@@ -56,11 +56,8 @@ def exist(alias: str) -> bool:
 def stream(alias: str) -> Iterator[bytes]:
     """The snapshot: a line that names the files, and then their contents, one by one."""
     files = FileContent.objects.using(alias).order_by("digest")
-    names = list(
-        files.values_list(
-            "digest", "stored_at", Func("content", function="LENGTH", output_field=IntegerField())
-        )
-    )
+    size = Func("content", function="LENGTH", output_field=IntegerField())
+    names = list(files.values_list("digest", "stored_at", size))
     yield json.dumps(names).encode() + b"\n"
     for digest, _stored_at, _size in names:
         yield bytes(files.values_list("content", flat=True).get(pk=digest))
@@ -69,17 +66,21 @@ def stream(alias: str) -> Iterator[bytes]:
 def restore(alias: str, pieces: Iterable[bytes]) -> None:
     """Replace all files with those of a snapshot, whose pieces may be split at any byte."""
     execute(alias, f"DELETE FROM {name_of(FileContent)}")  # noqa: S608 - our own name
-    unread, source = bytearray(), iter(pieces)
+    unread = bytearray()
+    source = iter(pieces)
 
-    def read(is_enough: Callable[[], bool]) -> None:
-        while not is_enough() and (piece := next(source, None)) is not None:
+    def read_until(is_enough: Callable[[], bool]) -> None:
+        while not is_enough():
+            piece = next(source, None)
+            if piece is None:
+                return
             unread.extend(piece)
 
-    read(lambda: b"\n" in unread)
+    read_until(lambda: b"\n" in unread)
     names = unread.partition(b"\n")[0]
     del unread[: len(names) + 1]
     for digest, stored_at, size in json.loads(names or "[]"):
-        read(lambda: len(unread) >= size)  # noqa: B023 - it is called at once
+        read_until(lambda: len(unread) >= size)  # noqa: B023 - it is called at once
         content = bytes(unread[:size])
         del unread[:size]
         FileContent.objects.using(alias).create(digest=digest, stored_at=stored_at, content=content)

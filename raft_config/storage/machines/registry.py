@@ -24,7 +24,7 @@ from ...models import MachineDigest, MachineState
 from ...replicated import writable
 from . import file_contents
 from .callbacks import callbacks_deferred
-from .failures import described, is_local_database_error
+from .failures import describe_error, is_local_database_error
 
 logger = logging.getLogger("raft_config.storage")
 
@@ -49,7 +49,7 @@ class Machine:
         self.name = name
         self.alias = alias
         self._make = make
-        self._made = make()
+        self._instance = make()
         self._has_warned = False
 
     def load(self) -> ProjectStateMachine:
@@ -59,10 +59,10 @@ class Machine:
     def apply(self, index: int, command: Any) -> Any:
         """Apply a command within the caller's transaction, and return the result."""
         if self._has_warned:
-            return self._made.apply(index, command)
-        before = _plain_attributes(self._made)
-        returned = self._made.apply(index, command)
-        if _plain_attributes(self._made) != before:
+            return self._instance.apply(index, command)
+        before = _plain_attributes(self._instance)
+        returned = self._instance.apply(index, command)
+        if _plain_attributes(self._instance) != before:
             self._has_warned = True
             logger.warning(
                 "The state machine %s changes its attributes, but they are not stored, because its "
@@ -74,11 +74,11 @@ class Machine:
 
     def snapshot(self) -> bytes:
         """Return the whole state. Errors from the project's code propagate."""
-        return bytes(self._made.snapshot())
+        return bytes(self._instance.snapshot())
 
     def restore(self, data: bytes) -> None:
         """Replace the whole state. Errors from the project's code propagate."""
-        self._made.restore(data)
+        self._instance.restore(data)
 
 
 class MachineInAttributes(Machine):
@@ -100,14 +100,14 @@ class MachineInAttributes(Machine):
         try:
             return self._restored(data)
         except Exception as error:
-            raise SnapshotError(self.name, described(error)) from error
+            raise SnapshotError(self.name, describe_error(error)) from error
 
     def apply(self, index: int, command: Any) -> Any:
         with self._lock:
-            made = self.load()
-            returned = made.apply(index, command)
+            instance = self.load()
+            returned = instance.apply(index, command)
             if not connections[self.alias].get_rollback():
-                self.restore(bytes(made.snapshot()))
+                self.restore(bytes(instance.snapshot()))
             return returned
 
     def snapshot(self) -> bytes:
@@ -121,24 +121,23 @@ class MachineInAttributes(Machine):
 
     def _restored(self, data: bytes) -> ProjectStateMachine:
         with self._lock:
-            made = self._make()
-            made.restore(data)
-            return made
+            instance = self._make()
+            instance.restore(data)
+            return instance
 
 
-def _plain_attributes(made: object) -> str:
+def _plain_attributes(instance: object) -> str:
     plain = (int, float, str, bytes, list, tuple, dict, set)
-    return repr(
-        [value for value in getattr(made, "__dict__", {}).values() if isinstance(value, plain)]
-    )
+    attributes = getattr(instance, "__dict__", {})
+    return repr([value for value in attributes.values() if isinstance(value, plain)])
 
 
 class _QueryError(BaseException):
     """Ends a trial at its first query. Not an Exception, which the project's code may catch."""
 
 
-def keeps_attributes(made: ProjectStateMachine) -> bool:
-    """Whether `made` can take and restore a snapshot without a database. No query is run."""
+def keeps_attributes(instance: ProjectStateMachine) -> bool:
+    """Whether `instance` can take and restore a snapshot without a database. No query is run."""
 
     def refuse(*_: object) -> NoReturn:
         raise _QueryError
@@ -149,7 +148,7 @@ def keeps_attributes(made: ProjectStateMachine) -> bool:
             if connection.in_atomic_block:  # Django would treat the refusal as a failed write.
                 stack.callback(connection.set_rollback, connection.get_rollback())
         try:
-            made.restore(bytes(made.snapshot()))
+            instance.restore(bytes(instance.snapshot()))
         except (_QueryError, Exception):  # noqa: BLE001 - reported when a snapshot is needed
             return False
     return True
@@ -162,7 +161,7 @@ def names_of_machines() -> list[str]:
 
 def machine_named(name: str) -> Machine | None:
     """The state machine; None if the project has removed it. Raises MissingStateMachineError."""
-    with _making:
+    with _machines_lock:
         machines = _machines(get_config())
     if name not in machines:
         raise MissingStateMachineError(name)
@@ -184,44 +183,49 @@ def require_machine(name: str) -> None:
         ) from error
 
 
-_making = threading.RLock()
+_machines_lock = threading.RLock()
 """Ensures that each machine's initial state is captured once, before any command is applied."""
 
 
 @lru_cache(maxsize=1)
 def _machines(config: RaftConfig) -> Mapping[str, Machine | None]:
     files = Machine(file_contents.MACHINE, config.database, file_contents.FileContents)
-    found: dict[str, Machine | None] = {files.name: files, **dict.fromkeys(config.state_machines)}
+    machines: dict[str, Machine | None] = {
+        files.name: files,
+        **dict.fromkeys(config.state_machines),
+    }
     for name, path in config.state_machines.items():
         if path is not None:
             kind = MachineInAttributes if keeps_attributes(make_machine(path)) else Machine
-            found[name] = kind(name, config.database, import_string(path))
-    return found
+            machines[name] = kind(name, config.database, import_string(path))
+    return machines
 
 
 def make_machine(path: str) -> ProjectStateMachine:
     """An object of the class that this dotted path names. Raises ConfigurationError."""
     try:
-        made: ProjectStateMachine = import_string(path)()
+        instance: ProjectStateMachine = import_string(path)()
     except Exception as error:
-        problem = f"names {path!r}, which cannot be instantiated: {described(error)}"
+        problem = f"names {path!r}, which cannot be instantiated: {describe_error(error)}"
         raise ConfigurationError(name_of("STATE_MACHINES"), problem) from error
-    missing = [method for method in ("apply", "snapshot", "restore") if not hasattr(made, method)]
+    missing = [
+        method for method in ("apply", "snapshot", "restore") if not hasattr(instance, method)
+    ]
     if missing:
         problem = f"names {path!r}, which has no {' and no '.join(missing)}."
         raise ConfigurationError(name_of("STATE_MACHINES"), problem)
-    return made
+    return instance
 
 
 def snapshots_of(names: Iterable[str]) -> dict[str, bytes]:
     """The snapshots of these state machines. Raises MissingStateMachineError, SnapshotError."""
-    found: dict[str, bytes] = {}
+    snapshots: dict[str, bytes] = {}
     for machine in filter(None, map(machine_named, names)):
         try:
-            found[machine.name] = machine.snapshot()
+            snapshots[machine.name] = machine.snapshot()
         except Exception as error:  # noqa: PERF203 - the error names the state machine
-            raise SnapshotError(machine.name, described(error)) from error
-    return found
+            raise SnapshotError(machine.name, describe_error(error)) from error
+    return snapshots
 
 
 def restore_all(names: Iterable[str], snapshots: Mapping[str, bytes]) -> None:
@@ -241,4 +245,4 @@ def restore_all(names: Iterable[str], snapshots: Mapping[str, bytes]) -> None:
         except Exception as error:
             if is_local_database_error(error):
                 raise
-            raise SnapshotError(machine.name, described(error)) from error
+            raise SnapshotError(machine.name, describe_error(error)) from error

@@ -57,11 +57,12 @@ class AppliedSkippedError(StateMachineError):
 
 def skipped_among(alias: str, commands: Mapping[int, AnyCommand], committed: int) -> set[int]:
     """Return the indexes skipped by these commands, or by later entries up to `committed`."""
-    found, last = list(commands.values()), max(commands)
-    if last < committed and any(isinstance(command, MachineCommand) for command in found):
+    candidates = list(commands.values())
+    last = max(commands)
+    if last < committed and any(isinstance(command, MachineCommand) for command in candidates):
         rows = select(alias, _SKIPS, {"after": last, "through": committed, "prefix": SKIP_PREFIX})
-        found += (decode_command(bytes(data)) for (data,) in rows)
-    return {command.index for command in found if isinstance(command, SkipCommand)}
+        candidates += (decode_command(bytes(data)) for (data,) in rows)
+    return {command.index for command in candidates if isinstance(command, SkipCommand)}
 
 
 def require_skipped(skip: SkipCommand, answer: Answer | None) -> None:

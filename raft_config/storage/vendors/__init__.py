@@ -35,4 +35,7 @@ def vendor_class(connection: BaseDatabaseWrapper) -> type[Vendor]:
 
 def vendor_raising(error: DatabaseFailure) -> type[Vendor]:
     """Return the class that recognises this error's code; SQLite for an error without a code."""
-    return next((vendor for vendor in _CLASSES.values() if vendor.code_of(error)), SQLite)
+    for vendor in _CLASSES.values():
+        if vendor.code_of(error):
+            return vendor
+    return SQLite

@@ -75,9 +75,14 @@ class Vendor:
             return self._run(cursor, statement, parameters, has_rows=has_rows)
 
     def _run(
-        self, cursor: CursorWrapper, statement: str, given: Parameters | None, *, has_rows: bool
+        self,
+        cursor: CursorWrapper,
+        statement: str,
+        parameters: Parameters | None,
+        *,
+        has_rows: bool,
     ) -> list[Row]:
-        cursor.execute(statement, given)
+        cursor.execute(statement, parameters)
         return list(cursor.fetchall()) if has_rows else []
 
     def select(self, statement: str, parameters: Parameters | None = None) -> list[Row]:
@@ -100,8 +105,10 @@ class Vendor:
 
     def on_conflict(self, key: str, replaced: Sequence[str]) -> str:
         """Return the INSERT clause that updates the `replaced` columns, if any, on a conflict."""
+        if not replaced:
+            return f"ON CONFLICT ({key}) DO NOTHING"
         changes = ", ".join([f"{column} = EXCLUDED.{column}" for column in replaced])
-        return f"ON CONFLICT ({key}) DO {f'UPDATE SET {changes}' if replaced else 'NOTHING'}"
+        return f"ON CONFLICT ({key}) DO UPDATE SET {changes}"
 
     # -- transactions
 
@@ -131,7 +138,7 @@ class Vendor:
         return nullcontext()
 
     @contextmanager
-    def _changed(self, change: str, restore: str) -> Iterator[None]:
+    def _temporarily(self, change: str, restore: str) -> Iterator[None]:
         """Change a connection setting for the block. Close the connection if restoring fails."""
         try:  # includes the change: a signal handler may raise just after the statement has run
             self.execute(change)

@@ -112,9 +112,8 @@ class MySQL(Vendor):
         }
         if not before:
             return nullcontext()
-        return self._changed(
-            _assignment({name: limits[name] for name in before}), _assignment(before)
-        )
+        lowered = {name: limits[name] for name in before}
+        return self._temporarily(_assignment(lowered), restore=_assignment(before))
 
     def options_for_own_connection(self) -> dict[str, Any]:
         if driver_of(self.connection) not in {"MySQLdb", "pymysql"}:
@@ -122,13 +121,14 @@ class MySQL(Vendor):
         return {"connect_timeout": CONNECT_SECONDS, "read_timeout": int(LOCK_TIMEOUT_SECONDS) + 10}
 
     def require_undoable(self, statement: str) -> None:
-        if found := re.match(_COMMITS, statement):
-            raise OperationalError(f"{found[1].upper()} would commit the transaction in MySQL")
+        if match := re.match(_COMMITS, statement):
+            raise OperationalError(f"{match[1].upper()} would commit the transaction in MySQL")
 
     @staticmethod
     def code_of(error: DatabaseFailure) -> int | None:
         # `advising_migrate` replaces the arguments of Django's error.
-        code = next(iter((error.__cause__ or error).args), None)
+        arguments = (error.__cause__ or error).args
+        code = arguments[0] if arguments else None
         return code if isinstance(code, int) else None
 
     @classmethod
@@ -145,8 +145,8 @@ class MySQL(Vendor):
     def unprepared_tables(self) -> list[str]:
         models = apps.get_app_config("raft_config").get_models()
         tables = tuple(model._meta.db_table for model in models)  # noqa: SLF001 - Django's own API
-        found = self.select(_UNPREPARED, {"tables": tables, "collation": self._collation})
-        return sorted(name for (name,) in found)
+        rows = self.select(_UNPREPARED, {"tables": tables, "collation": self._collation})
+        return sorted(name for (name,) in rows)
 
     def prepare_tables(self) -> None:
         for table in self.unprepared_tables():
@@ -162,4 +162,5 @@ class MySQL(Vendor):
 
 
 def _assignment(variables: dict[str, int]) -> str:
-    return f"SET {', '.join(f'SESSION {name} = {value}' for name, value in variables.items())}"
+    assignments = ", ".join(f"SESSION {name} = {value}" for name, value in variables.items())
+    return f"SET {assignments}"

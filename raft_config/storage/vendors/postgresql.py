@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
 from typing import Any, ClassVar, Final
 
 from django.db import Error as DatabaseFailure
@@ -97,12 +97,12 @@ class PostgreSQL(Vendor):
     @contextmanager
     def waiting_at_most(self, seconds: int) -> Iterator[None]:
         alias = self.connection.alias
-        is_outermost = not self.connection.in_atomic_block
-        with (
-            self.transaction(durable=False, flush=True)
-            if is_outermost
-            else transaction.atomic(using=alias)
-        ):
+        block: AbstractContextManager[None]
+        if self.connection.in_atomic_block:
+            block = transaction.atomic(using=alias)
+        else:
+            block = self.transaction(durable=False, flush=True)
+        with block:
             self.execute(f"SET LOCAL lock_timeout = {seconds * 1000}")
             yield
             transaction.set_rollback(True, using=alias)  # the limit must not outlive a savepoint

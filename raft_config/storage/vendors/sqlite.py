@@ -80,10 +80,15 @@ class SQLite(Vendor):
     }
 
     def _run(
-        self, cursor: CursorWrapper, statement: str, given: Parameters | None, *, has_rows: bool
+        self,
+        cursor: CursorWrapper,
+        statement: str,
+        parameters: Parameters | None,
+        *,
+        has_rows: bool,
     ) -> list[Row]:
         """Quote with backticks: SQLite silently reads a missing "column" as a string literal."""
-        return super()._run(cursor, statement.replace('"', "`"), given, has_rows=has_rows)
+        return super()._run(cursor, statement.replace('"', "`"), parameters, has_rows=has_rows)
 
     @contextmanager
     def transaction(self, *, durable: bool, flush: bool) -> Iterator[None]:
@@ -91,14 +96,16 @@ class SQLite(Vendor):
         level = LEVELS[self.select("PRAGMA synchronous")[0][0]]
         if self.pragmas().get("journal_mode") != "WAL":
             # Below FULL, a power cut may damage the file. Even with FULL, it may undo a commit.
-            fitting = LEVELS[3:] if flush else LEVELS[2:]
+            allowed = ("EXTRA",) if flush else ("FULL", "EXTRA")
         else:
-            fitting = LEVELS[2:] if flush else ("NORMAL", "OFF")
-        chosen: AbstractContextManager[None] = nullcontext()
-        if level not in fitting:
-            chosen = self._changed(*(f"PRAGMA synchronous={mode}" for mode in (fitting[0], level)))
+            allowed = ("FULL", "EXTRA") if flush else ("NORMAL", "OFF")
+        flush_mode: AbstractContextManager[None] = nullcontext()
+        if level not in allowed:
+            flush_mode = self._temporarily(
+                f"PRAGMA synchronous={allowed[0]}", restore=f"PRAGMA synchronous={level}"
+            )
         begin_first = None if self.site_waits_for_lock else self._begin_in_gap
-        with chosen, locked_atomic(self.connection, durable=durable, begin_first=begin_first):
+        with flush_mode, locked_atomic(self.connection, durable=durable, begin_first=begin_first):
             yield
 
     @contextmanager
@@ -159,7 +166,7 @@ class SQLite(Vendor):
 
     def waiting_at_most(self, seconds: int) -> AbstractContextManager[None]:
         ((before,),) = self.select("PRAGMA busy_timeout")
-        return self._changed(
+        return self._temporarily(
             f"PRAGMA busy_timeout={seconds * 1000}", f"PRAGMA busy_timeout={before}"
         )
 
@@ -170,7 +177,8 @@ class SQLite(Vendor):
         changed: set[str] = set()
 
         def note(execute: Callable[..., Any], statement: str, *more: Any) -> Any:
-            if not re.match(_READS, text := statement.lower()):
+            text = statement.lower()
+            if not re.match(_READS, text):
                 names = {name.strip('"') for name in re.findall(_NAME, text)}
                 written.update(names)
                 if names & {"update", "delete", "replace"}:
@@ -180,17 +188,18 @@ class SQLite(Vendor):
         with self.connection.execute_wrapper(note):
             yield
         if not self.connection.get_rollback():
-            tables = {
-                table
-                for table, target in self.select(_FOREIGN_KEYS)
-                if table.lower() in written or target.lower() in changed
-            }
+            tables = set()
+            for table, target in self.select(_FOREIGN_KEYS):
+                if table.lower() in written or target.lower() in changed:
+                    tables.add(table)
             self.connection.check_constraints(sorted(tables))
 
     @classmethod
     def fault_of(cls, error: DatabaseFailure) -> WriteFault:
-        found = (fault for text, fault in cls.faults.items() if text in str(error))
-        return next(found, WriteFault.AWAY)
+        for text, fault in cls.faults.items():
+            if text in str(error):
+                return fault
+        return WriteFault.AWAY
 
     @classmethod
     def is_caused_by_command(cls, error: DatabaseFailure) -> bool:
