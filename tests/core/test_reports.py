@@ -23,6 +23,7 @@ FORMER_DATABASE = Configuration((replace(A, incarnation="lost"), B), index=2)
         ({"role": Follower(0.0, lag=Lag(9, None))}, False),
         ({"role": Follower(0.0, lag=Lag(9, 1.0))}, True),
         ({"configuration": FORMER_DATABASE}, False),
+        ({"configuration": Configuration((B,), index=5)}, False),
         ({"configuration": replace(NAMED, index=7), "previous_configuration": NAMED}, True),
         ({"configuration": replace(FORMER_DATABASE, index=0), "snapshot_index": 5}, True),
     ],

@@ -256,7 +256,7 @@ def test_unfinished_upload_is_cleared_away_by_the_next_one(short_log, shared_etc
     digest = short_log.etcd.read(1).snapshot.digest
     key = f"{get_config().etcd.prefix}/chunk/"
     found = short_log.etcd._txn([], [short_log.etcd._range("chunk/", "chunk0", limit=100)])
-    keys = {stored_key for stored_key, _ in etcd_log._found(found["responses"][0])}
+    keys = {stored_key for stored_key, _ in etcd_log._decode_pairs(found["responses"][0])}
     assert keys
     assert {stored_key.removeprefix(key).split("/")[0] for stored_key in keys} == {digest}
 

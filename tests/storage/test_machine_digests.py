@@ -98,6 +98,12 @@ def test_node_that_has_not_started_has_none():
     assert (stored(), Node.objects.exists()) == ({}, False)
 
 
+def test_project_without_state_machines_makes_no_query(settings, django_assert_num_queries):
+    settings.RAFT_CONFIG = {}
+    with django_assert_num_queries(0):
+        digests.take_digests("default")
+
+
 def test_snapshot_that_fails_stops_nothing():
     Given.data = lambda: connection.cursor().execute("select * from not_migrated")
     go_on_to(17)

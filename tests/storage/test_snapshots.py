@@ -230,6 +230,13 @@ def test_a_snapshot_is_of_one_instant_and_keeps_no_write_waiting(node):
     assert (index, connection.in_atomic_block) == (row["last_applied"] + 1, False)
 
 
+def test_a_snapshot_within_a_transaction_takes_the_lock_instead(node, monkeypatch):
+    write(1)
+    monkeypatch.setattr(NodeRow, "lock", lambda _self: "the locked row")
+    with transaction.atomic(), NodeRow("default").frozen() as row:
+        assert row == "the locked row"
+
+
 @pytest.mark.skipif(not IS_SQLITE, reason="only SQLite has this file")
 def test_a_large_wal_is_emptied_as_soon_as_nobody_reads_it(node, monkeypatch):
     write(1)

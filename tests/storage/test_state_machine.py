@@ -25,7 +25,7 @@ from raft_config.state_machine import (
     Value,
     encode_command,
 )
-from raft_config.storage import check_command, stored_settings, stored_version
+from raft_config.storage import DatabaseStorage, check_command, stored_settings, stored_version
 from raft_config.storage.queries import MAX_KEYS
 from raft_config.storage.state_machine import DatabaseMachine, hash_of
 
@@ -287,6 +287,10 @@ def test_halted_node_goes_on_by_itself_once_it_knows_the_command(monkeypatch):
     assert storage.version() == stored_version("default") == 3
     assert storage.halted_by() == ""
     assert storage.values().keys() == {"X", "Y", "Z"}
+
+
+def test_node_without_a_row_is_not_halted():
+    assert DatabaseStorage("default", state_of).halted_by() == ""
 
 
 def test_node_can_be_halted_by_what_is_found_outside_of_its_log():

@@ -137,6 +137,14 @@ def test_tally_is_close_to_an_earlier_one_until_a_sum_has_grown_by_a_twentieth()
     assert not tally(bucket(1, requests=100), step=1).is_close_to(earlier)
 
 
+def test_sum_has_counts_by_client_if_one_of_its_parts_has():
+    by_id = (HALF, 1, 5, 1, 0, 0, 0, 10)
+    by_client = (HALF, 9, 7, 1, 0, 0, 0, 10)
+    group = Group(1, 0, (by_id,))
+    total = group + replace(group, client_rows=(by_client,))
+    assert total == Group(2, 0, ((HALF, 1, 5, 2, 0, 0, 0, 20),), client_rows=(by_id, by_client))
+
+
 def test_counts_by_client_replace_those_by_id_where_they_differ():
     rows = ((500_000, 1, 5, 1, 0, 0, 0, 10), (500_000, 2, 6, 1, 0, 0, 0, 10))
     client = (500_000, 9, 7, 2, 0, 0, 0, 20)

@@ -5,7 +5,7 @@ from contextlib import contextmanager, nullcontext
 from types import SimpleNamespace
 
 import pytest
-from django.db import IntegrityError, InterfaceError, OperationalError, connection
+from django.db import IntegrityError, InterfaceError, OperationalError, connection, transaction
 from django.db.backends.utils import CursorWrapper
 from django.test.utils import CaptureQueriesContext
 
@@ -125,6 +125,15 @@ def test_unsupported_database_is_asked_nothing_and_its_errors_are_no_answers():
     assert (vendor.options_for_own_connection(), vendor.listen_for_changes()) == ({}, False)
     assert (vendor.is_behind_pooler(), vendor.locks_out_readers()) == (False, False)
     assert not vendor.is_caused_by_command(IntegrityError())
+
+
+def test_postgresql_limits_a_wait_within_a_transaction_by_a_savepoint_that_is_rolled_back():
+    cursor = Cursor()
+    with transaction.atomic():
+        with PostgreSQL(connection, cursor).waiting_at_most(2):
+            applied(Command("one", {"LIMIT": "1"}))
+        assert DatabaseMachine("default").values() == {}
+    assert cursor == ["SET LOCAL lock_timeout = 2000"]
 
 
 def test_postgresql_checks_no_constraints_of_a_command_that_is_rolled_back():
