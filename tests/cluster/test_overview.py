@@ -213,7 +213,9 @@ def test_nodes_that_refuse_this_one_are_not_reported_as_down(node):
     assert found.summary.code == "refused-by-members"
     assert codes(found) == ["node-refuses", "node-refuses", "may-be-behind"]
     assert "Compare SECRETS." in found.findings[0].text
-    assert [spot.role for spot in charts.draw(found).spots[1:]] == ["messages are refused"] * 2
+    assert [marker.role for marker in charts.draw(found).markers[1:]] == [
+        "messages are refused"
+    ] * 2
 
 
 def test_clock_that_differs_is_reported_and_what_differs_from_all_others_is_this_nodes_own(node):
@@ -256,7 +258,7 @@ def test_nodes_with_other_values_at_the_same_index_disagree(node, members, answe
 def test_disagreement_is_the_first_finding_and_drawn(node):
     found = composed(b=DOWN, c=said("c", values_hash=5), a=said("a", role="leader"))
     assert found.findings[0].text == "Nodes have applied different changes (a, c)."
-    drawn = {spot.seen.node_id: spot.detail for spot in charts.draw(found).spots}
+    drawn = {marker.seen.node_id: marker.detail for marker in charts.draw(found).markers}
     assert drawn["c"] == "disagrees"
 
 
@@ -361,7 +363,7 @@ def test_older_copy_goes_on_alone_only_where_no_other_copy_is_left(node):
 
 def test_node_without_a_majority_is_not_called_up_to_date(node):
     found = composed(leader=None, b=DOWN, c=DOWN)
-    own = charts.draw(found).spots[0]
+    own = charts.draw(found).markers[0]
     assert (own.kind, own.detail, own.seen.lag_entries) == ("unsure", "may be behind", None)
     assert "a recovery loses those" in found.summary.remedy
     assert not composed(c=DOWN).doubt
@@ -460,7 +462,7 @@ def test_single_node_relies_on_its_web_processes_until_a_change_is_overdue(node,
 
 def test_drawing_shows_each_node_once_and_a_link_from_the_leader_to_each_other(node):
     drawn = charts.draw(composed(c=DOWN))
-    assert [(spot.seen.node_id, spot.kind) for spot in drawn.spots] == [
+    assert [(marker.seen.node_id, marker.kind) for marker in drawn.markers] == [
         ("a", "leader"),
         ("b", "voter"),
         ("c", "down"),
@@ -475,7 +477,7 @@ def test_url_breaks_at_its_slashes_and_between_the_names_of_its_host(node):
     members = tuple(replace(member, address=url) for member in here.members)
     drawn = charts.draw(composed(replace(here, members=members)))
     parts = ["https://", "config-a.", "eu.", "example.", "com:8443/", "raft"]
-    assert [spot.address_parts for spot in drawn.spots] == [parts] * 3
+    assert [marker.address_parts for marker in drawn.markers] == [parts] * 3
 
 
 def test_drawing_without_a_leader_has_no_links(node):

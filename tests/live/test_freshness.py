@@ -436,7 +436,7 @@ def test_follower_knows_how_long_ago_it_heard_its_leader(node):
 def test_diagram_is_unsure_of_this_node_only_while_it_is_out_of_contact(node, down, kinds):
     node.transport.down = down
     fall_silent(node)
-    assert [spot.kind for spot in charts.draw(overview.read()).spots] == kinds
+    assert [marker.kind for marker in charts.draw(overview.read()).markers] == kinds
 
 
 def test_failed_save_names_the_trouble_of_the_cluster_and_the_doubt_once(node):
