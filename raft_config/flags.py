@@ -11,7 +11,8 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial, wraps
-from typing import Any, TypeVar, cast
+from types import SimpleNamespace
+from typing import Any, TypeVar, cast, get_type_hints
 
 from asgiref.sync import iscoroutinefunction, sync_to_async
 from django.http import Http404, HttpRequest, HttpResponseBase, HttpResponseRedirect
@@ -133,7 +134,10 @@ def flag_required(flag: str, redirect_to: Any = None) -> Callable[[ViewFunction]
             return await sync_to_async(page.protect)(response)  # a cache may be in the database
 
         is_async = iscoroutinefunction(view) or getattr(owner, "view_is_async", False)
-        return cast("ViewFunction", wraps(view)(respond_async if is_async else respond))
+        wrapper = wraps(view)(respond_async if is_async else respond)
+        if inspect.isfunction(view):  # a bound method is decorated anew for each request
+            _resolve_annotations(wrapper)
+        return cast("ViewFunction", wrapper)
 
     return decorate
 
@@ -230,6 +234,28 @@ class _Check:
         except NoReverseMatch:
             url = resolve_url(self.redirect_to)
         return HttpResponseRedirect(url, headers={"Cache-Control": "private"})
+
+
+def _resolve_annotations(wrapper: Any) -> None:
+    """Evaluate the string annotations of the wrapper's parameters in the module of the view.
+
+    django-ninja would look them up in the wrapper's module, which lacks the project's schemas.
+    """
+    try:
+        signature = inspect.signature(wrapper)
+    except (NameError, ValueError):  # Python 3.14 evaluates annotations here; builtins have none
+        return
+    namespace = getattr(inspect.unwrap(wrapper), "__globals__", {})
+    parameters = dict(signature.parameters)
+    for name, parameter in signature.parameters.items():
+        if not isinstance(parameter.annotation, str):
+            continue
+        # Evaluate each one separately, because some may be valid only for a type checker.
+        annotated = SimpleNamespace(__annotations__={name: parameter.annotation})
+        with suppress(NameError, AttributeError, TypeError, SyntaxError):
+            hints = get_type_hints(annotated, namespace, include_extras=True)
+            parameters[name] = parameter.replace(annotation=hints[name])
+            wrapper.__signature__ = signature.replace(parameters=list(parameters.values()))
 
 
 def _bound_instance(view: Callable[..., Any]) -> object:
