@@ -23,12 +23,12 @@ import logging
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
-from http import HTTPStatus
 from typing import Any, Final, NoReturn
 
 from django.core.exceptions import PermissionDenied
 from django.http import Http404, HttpRequest, HttpResponseBase, JsonResponse
-from rest_framework.exceptions import APIException, AuthenticationFailed
+from rest_framework.exceptions import APIException, AuthenticationFailed, NotAuthenticated
+from rest_framework.response import Response
 
 from ..compat import authenticate, take_over_api_request
 from ..conf import get_config
@@ -60,14 +60,24 @@ def refuse_within_api(view: Any, response: HttpResponseBase | None) -> NoReturn:
 
 def _ask_for_new_token(view: Any, error: Exception) -> HttpResponseBase | None:
     """Return the view's 401 as plain JSON if the credentials were rejected, otherwise None."""
-    if not isinstance(error, AuthenticationFailed):
+    # django-oauth-toolkit does not raise for an expired token, but leaves the visitor anonymous.
+    was_ignored = isinstance(error, NotAuthenticated) and _has_ignored_token(view.request)
+    if not (was_ignored or isinstance(error, AuthenticationFailed)):
         return None
     challenge = view.get_authenticate_header(view.request)
     if not challenge:  # without a challenge, DRF responds with 403
         return None
-    content = getattr(view.handle_exception(error), "data", {})
-    headers = {"WWW-Authenticate": challenge, "Cache-Control": "private"}
-    return JsonResponse(content, status=HTTPStatus.UNAUTHORIZED, headers=headers, safe=False)
+    response: HttpResponseBase = view.handle_exception(error)
+    if isinstance(response, Response):  # DRF might render it as a page
+        response = JsonResponse(response.data, status=response.status_code, safe=False)
+    response["WWW-Authenticate"] = challenge
+    response["Cache-Control"] = "private"
+    return response
+
+
+def _has_ignored_token(api_request: Any) -> bool:
+    """Whether the request has credentials that no authentication class has accepted."""
+    return "Authorization" in api_request.headers and not api_request.successful_authenticator
 
 
 @dataclass
@@ -135,9 +145,10 @@ class ApiCall:
         api_request.user = api_request.user  # authenticates, and sets the Django request's user
         if self.has_flag(api_request):
             return True
-        if get_config().context is None:
+        if get_config().context is None and not _has_ignored_token(api_request):
             return False
-        # CONTEXT may need something that the project sets in `initial()`, such as a tenant.
+        # CONTEXT may need something that the project sets in `initial()`, such as a tenant. And the
+        # permissions decide whether an ignored token gets a 401.
         stand_in = api_request.parser_context["view"]
         stand_in.check_throttles = lambda _request: None  # the real view counts the request
         stand_in.initial(api_request, *self.args, **self.kwargs)

@@ -4,9 +4,11 @@ The table has each kind of view, with the flag in each place, inside and outside
 requests pass Django's middleware, and DRF has its default renderers.
 """
 
+import inspect
 import re
 from functools import wraps
 from pathlib import Path
+from typing import Annotated
 
 import pytest
 from django.contrib.auth.decorators import login_required
@@ -314,6 +316,18 @@ def test_response_that_is_made_from_the_views_data_is_private_too():
     assert_closed()
 
 
+def test_string_annotations_are_resolved_in_the_module_of_the_view():
+    """django-ninja reads the signature, and would look up the strings in the decorator's module."""
+
+    @flag_required("beta")
+    @flag_required("other")
+    def operation(request: "OnlyForTypeCheckers", body: "Annotated[User, 1]", page: int = 1): ...  # noqa: F821
+
+    parameters = inspect.signature(operation).parameters.values()
+    annotations = [parameter.annotation for parameter in parameters]
+    assert annotations == ["OnlyForTypeCheckers", Annotated[User, 1], int]
+
+
 def test_cached_fragment_with_the_key_of_the_manual_follows_the_flag():
     (opening,) = re.findall(r"`(\{% setting .*\{% cache .*?)`", RECIPES.read_text())
     text = "{% load cache raft_config %}" + opening.replace("NEW_CHECKOUT", "BETA")
@@ -407,6 +421,48 @@ def test_expired_token_gets_a_401_that_says_nothing_about_the_view(place, inner)
     assert events == ["token"]
     assert_closed()
     assert_closed(Token="bob")
+
+
+class ByOAuthToken(BaseAuthentication):
+    """Like django-oauth-toolkit, which treats an expired token like a missing one."""
+
+    authenticate_header = ByBearerToken.authenticate_header
+
+    def authenticate(self, request):
+        token = request.headers.get("Authorization")
+        return (USERS[token], token) if token in USERS else None
+
+
+@pytest.mark.parametrize("inner", INNER)
+@pytest.mark.parametrize("place", PLACES[:3])
+def test_expired_token_that_authentication_ignores_gets_its_401_too(settings, place, inner):
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "CONTEXT": None}
+    view = subclass(
+        Api, authentication_classes=[ByOAuthToken], permission_classes=[IsAuthenticated]
+    )
+    serve(place(view, unchanged, inner))
+
+    response = visit(Authorization="expired", accept="text/html")
+
+    assert (response.status_code, response["WWW-Authenticate"]) == (401, "Bearer")
+    assert response.json() == {"detail": "Authentication credentials were not provided."}
+    assert_closed()
+    assert_closed(Authorization="bob")
+    assert visit(Authorization="ada").status_code == 200
+
+
+@pytest.mark.parametrize("inner", [unchanged, recording])
+@pytest.mark.parametrize("response_class", [Response, JsonResponse])
+def test_expired_token_gets_the_response_of_the_projects_exception_handler(response_class, inner):
+    class WithOwnErrors(Api):
+        authentication_classes = (ByBearerToken,)
+
+        def get_exception_handler(self):
+            return lambda _error, _context: response_class({"code": "renew"}, status=498)
+
+    serve(in_urls(WithOwnErrors, unchanged, inner))
+    response = visit(Token="expired")
+    assert (response.status_code, response.json()) == (498, {"code": "renew"})
 
 
 class OfTenant(Api):
