@@ -20,7 +20,7 @@ from ..schema import declared, display, label_of
 from ..schema.differences import SAME
 from ..schema.wording import isolated
 from ..state_machine import Value
-from ..writing.consequences import OF_OVERLAPS, Consequence, ConsequenceKind
+from ..writing.consequences import OVERLAP_WARNINGS, Consequence, ConsequenceKind
 from ..writing.differences import Difference
 from ..writing.plan import ChangePlan
 from ..writing.schedule_changes import Replacement
@@ -134,7 +134,7 @@ def without_repetitions(consequences: Sequence[Consequence]) -> list[Consequence
     shown = []
     overlaps = []
     for consequence in consequences:
-        if consequence.kind in OF_OVERLAPS:
+        if consequence.kind in OVERLAP_WARNINGS:
             overlaps.append(consequence)
         elif bars_are_complete and consequence.kind in _IN_TIMELINE:
             continue

@@ -39,7 +39,7 @@ from ..schema.formatting import written_text
 from ..state_machine import ChangeRequest, Note, Origin, State, Value
 from ..state_machine.state import Plan
 from ..writing.gate import WITHOUT_APPROVAL
-from ..writing.undo import can_come_back, is_too_late_to_undo
+from ..writing.undo import can_undo_schedule_change, is_too_late_to_undo
 from .differences import HtmlStyle
 from .times import in_words, moment, with_zone
 
@@ -313,7 +313,7 @@ def _is_undoable(plan: Plan, present: State, user: Any) -> bool:
     names = records.under_present_names(replaced)
     if not names or is_too_late_to_undo(plan):
         return False
-    return permissions.may_change_all(user, names) and can_come_back(plan, present)
+    return permissions.may_change_all(user, names) and can_undo_schedule_change(plan, present)
 
 
 def scheduled_rows(stored: Mapping[str, Value], user: Any) -> list[ChangeRow]:

@@ -17,7 +17,7 @@ from django.utils.translation import gettext_lazy as _
 from .. import permissions
 from ..schema import display, label_of
 from ..storage.vendors import WriteFault
-from ..storage.write_faults import fault_of, is_fault_of_database
+from ..storage.write_faults import classify_fault, is_fault_of_database
 from .forms.conditions import HAS_RULES, ConditionsForm
 from .forms.settings import SettingsForm
 from .forms.shown import load_shown
@@ -54,7 +54,7 @@ NOT_SHOWN: Final = PageProblem(
 
 def is_outage(error: DatabaseFailure) -> bool:
     """Whether retrying later may help. A bug or a missing migration keeps its traceback."""
-    return is_fault_of_database(error) and fault_of(error) is not WriteFault.NO_TABLES
+    return is_fault_of_database(error) and classify_fault(error) is not WriteFault.NO_TABLES
 
 
 def posted_buttons(request: HttpRequest) -> dict[str, str]:

@@ -15,7 +15,7 @@ from ..state_machine import Value
 from ..writing.consequences import Consequence
 from ..writing.overlaps import as_correction
 from ..writing.plan import ChangePlan
-from ..writing.schedule_changes import Replacement, datetime_of
+from ..writing.schedule_changes import Replacement, utc_datetime
 from ..writing.trial import Present
 from .change_preview import WORDING, ChangePreview, without_repetitions, without_replaced
 from .saving import WITHOUT_APPROVAL
@@ -82,11 +82,11 @@ def offers_for(preview: ChangePreview) -> list[Offer]:
     plan = preview.plan
     clashes = preview.clashes
     offers = []
-    ends = [clash.plan.until for clash in clashes if clash.plan.until]
+    ends = [clash.span.until for clash in clashes if clash.span.until]
     if ends and plan.apply_at and not plan.expires_at:
         last_end = max(ends)
         label = _("Save, and begin when the temporary value ends (%s)") % WORDING.time(last_end)
-        later = replace(plan, apply_at=datetime_of(last_end))
+        later = replace(plan, apply_at=utc_datetime(last_end))
         offers.append(Offer(f"after {last_end}", label, later))
     rivals = {schedule_id for clash in clashes for schedule_id in clash.rivals}
     if not rivals:

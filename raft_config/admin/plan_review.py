@@ -19,7 +19,7 @@ from django.utils.translation import gettext as _
 from .. import permissions
 from ..conf.translation import localized_message
 from ..exceptions import ConflictError, RaftConfigError
-from ..history.timeline_text import asked_period_in_words
+from ..history.timeline_text import requested_period_in_words
 from ..live.cache import latest
 from ..schema import label_of
 from ..state_machine import Origin
@@ -153,7 +153,9 @@ class PlanReview(SavingView):
         start, end = self.preview.period
         if start is None:
             return ""
-        period = asked_period_in_words(start.timestamp(), end.timestamp() if end else None, WORDING)
+        period = requested_period_in_words(
+            start.timestamp(), end.timestamp() if end else None, WORDING
+        )
         return f"{_('No value changes now.')} {period}"
 
     def show(self, problem: PageProblem | None = None) -> HttpResponseBase:

@@ -25,7 +25,7 @@ from ..schema import label_of, labels_of, setting_of
 from ..state_machine import Origin
 from ..writing import gate
 from ..writing.command_builder import Author, username_of
-from ..writing.consequences import ConsequenceKind, Effects, if_muted
+from ..writing.consequences import ConsequenceKind, Effects, muted_warnings
 from ..writing.outcomes import Outcome, Writable, earlier_outcome, write
 from ..writing.replay import Replay
 from ..writing.undo import can_undo
@@ -190,7 +190,7 @@ class SavingView:
             messages.warning(self.request, text % labels_of(changed))
         else:
             self.report_saved(outcome)
-        for consequence in if_muted():
+        for consequence in muted_warnings():
             messages.warning(self.request, consequence.text)
         return HttpResponseRedirect(self.next_url(names))
 

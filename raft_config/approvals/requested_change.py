@@ -18,7 +18,7 @@ from ..state_machine import CancelSchedule, ChangeRequest
 from ..writing.command_builder import changeable_setting, encoded, period
 from ..writing.encryption_keys import require_known_keys
 from ..writing.plan import ChangePlan, Encoded
-from ..writing.schedule_changes import Cancellation, Replacement, datetime_of, plan_from_texts
+from ..writing.schedule_changes import Cancellation, Replacement, plan_from_texts, utc_datetime
 from ..writing.trial import Present
 
 
@@ -60,8 +60,8 @@ def plan_request(request: ChangeRequest) -> ChangePlan | Cancellation:
         encloses=command.encloses,
         resumes=command.resumes,
         returns=command.returns,
-        apply_at=datetime_of(start),
-        expires_at=datetime_of(command.expires_at),
+        apply_at=utc_datetime(start),
+        expires_at=utc_datetime(command.expires_at),
     )
     return RequestedChange.of(plan, command.replaces)
 

@@ -22,7 +22,7 @@ from ..exceptions import (
 )
 from ..history import records
 from ..history.states import pending
-from ..history.timeline_text import PLAIN, Wording, asked_period_in_words
+from ..history.timeline_text import PLAIN, Wording, requested_period_in_words
 from ..live.cache import latest
 from ..live.tracebacks import hides_secrets
 from ..models import MAX_COMMENT_CHARACTERS
@@ -37,8 +37,8 @@ from ..state_machine import (
 from ..writing import delivery
 from ..writing.authors import is_author
 from ..writing.command_builder import Author, expectations, move_needed, username_of
-from ..writing.consequences import Consequence, Effects, cancellation_in_words, if_muted
-from ..writing.from_python import AnswerOptions, answer_of
+from ..writing.consequences import Consequence, Effects, cancellation_in_words, muted_warnings
+from ..writing.from_python import AnswerOptions, write_from_python
 from ..writing.gate import needing_approval, require_account
 from ..writing.outcomes import Writable
 from ..writing.stale_requests import outdated_among
@@ -164,7 +164,7 @@ def effect_in_words(
         parts.append(_("Replaces an earlier plan."))
     if command.makes_schedule:
         wording = Wording(time=write_time)
-        parts.append(asked_period_in_words(command.apply_at, command.expires_at, wording))
+        parts.append(requested_period_in_words(command.apply_at, command.expires_at, wording))
     return " ".join(parts)
 
 
@@ -225,7 +225,9 @@ def withdraw(number: int, *, user: object, **options: Unpack[AnswerOptions]) -> 
 
 
 def _close(number: int, status: RequestStatus, author: Author) -> int:
-    return answer_of(lambda: plan_answer(number, status, author), author, may_wait=False).index
+    return write_from_python(
+        lambda: plan_answer(number, status, author), author, may_wait=False
+    ).index
 
 
 def plan_answer(number: int, status: RequestStatus, author: Author) -> Closing:
@@ -245,7 +247,7 @@ class Closing(Writable):
 
     def effects(self, reader: Any = None, wording: Wording = PLAIN) -> Effects:
         if self.status != RequestStatus.APPROVED:
-            return Effects([], if_muted())
+            return Effects([], muted_warnings())
         return Effects([], consequences_of(self.request.number, reader, wording))
 
     def contradicts(self, _stored: StoredChange) -> bool:

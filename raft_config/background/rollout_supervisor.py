@@ -31,7 +31,7 @@ from ..process.connections import own_connections
 from ..rollouts.batch import batch, stored_rollouts
 from ..rollouts.changes import NEXT, TAKE_BACK, command_for
 from ..rollouts.guard import GuardOutcome
-from ..rollouts.needs import point_of
+from ..rollouts.needs import chart_point
 from ..rollouts.progress import RolloutStatus, status
 from ..schema import present_names, setting_of
 from ..state_machine import ROLLOUTS, Command, Origin
@@ -39,7 +39,7 @@ from ..storage.buckets import Tally
 from ..storage.state_machine import DatabaseMachine
 from ..storage.tallies import COUNTS, GUARD, Hold, Point, Progress, Tallies
 from ..writing import delivery
-from ..writing.command_builder import Author, note_of
+from ..writing.command_builder import Author, build_note
 
 logger = logging.getLogger("raft_config")
 
@@ -158,7 +158,7 @@ def _give_notice(current: RolloutStatus, problem: str, now: float) -> str:
     command = Command(
         notice,
         values={ROLLOUTS: dump_json({"waits": current.name})},
-        note=note_of("", comment[:MAX_COMMENT_CHARACTERS], Origin.GUARD),
+        note=build_note("", comment[:MAX_COMMENT_CHARACTERS], Origin.GUARD),
     )
     try:
         delivery.send(command)
@@ -223,7 +223,7 @@ def _gather_counts(node: Node, current: RolloutStatus, now: float) -> Progress:
         others=others,
         missing=tuple(sorted(missing)),
         outdated=tuple(sorted(missing & outdated)),
-        points=_thin_out((*before.points, point_of(total, now))),
+        points=_thin_out((*before.points, chart_point(total, now))),
     )
 
 
@@ -252,7 +252,7 @@ def _clear_marker(node: Node, now: float) -> bool:
     tallies.forget(now - KEPT_SECONDS)
     # A roll-out that starts meanwhile sets the record again, so this command is refused.
     expected = {ROLLOUTS: state.index_of(ROLLOUTS)}
-    note = note_of("", "", Origin.MAINTENANCE)
+    note = build_note("", "", Origin.MAINTENANCE)
     try:
         delivery.send(Command(uuid.uuid4().hex, reset=(ROLLOUTS,), expected=expected, note=note))
     except RaftConfigError:  # the record does no harm until the next attempt

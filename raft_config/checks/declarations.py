@@ -15,7 +15,7 @@ from ..conf.loader import wrong_targets
 from ..conf.site import admin_path, admin_sites
 from ..exceptions import ConfigurationError
 from ..schema.callables import load_callable
-from ..schema.declarative import place_of, plain_attributes, registry
+from ..schema.declarative import declared_in, plain_attributes, registry
 from .base import Checks
 
 checks: Final = Checks()
@@ -149,7 +149,7 @@ def check_plain_attributes(_config: RaftConfig) -> Iterator[CheckMessage]:
     for owner in registry.classes:
         for name in plain_attributes(owner):
             yield Warning(
-                f"{place_of(owner)}.{name} is not a setting.",
+                f"{declared_in(owner)}.{name} is not a setting.",
                 hint=f"Write {name} = Setting(default). If it is meant to be a constant, "
                 f"annotate it: {name}: Final = ...",
                 id="raft_config.W058",

@@ -10,7 +10,7 @@ from typing import cast
 
 from ..exceptions import InvariantViolatedError
 from .state import NO_CONTACT, Candidate, Follower, Lag, Leader, PreCandidate, Progress
-from .step_context import StepContext, contact_of
+from .step_context import StepContext, last_contact_time
 
 
 def become_follower(context: StepContext, term: int, leader_id: str | None = None) -> None:
@@ -55,7 +55,7 @@ def accept_leader(context: StepContext, sender: str, term: int, committed_index:
     become_follower(context, term, sender)
     if committed_index > state.last_applied:
         # The entry may have been committed at any time since the previous contact.
-        previous_contact_at = contact_of(state, context.now) or NO_CONTACT
+        previous_contact_at = last_contact_time(state, context.now) or NO_CONTACT
         lag = Lag(committed_index, previous_contact_at if state.last_applied else None)
         context.set_role(replace(cast("Follower", context.state.role), lag=lag))
     return True

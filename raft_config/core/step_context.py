@@ -205,7 +205,7 @@ class StepContext:
         self.effects.append(Reply(envelope))
 
 
-def contact_of(state: NodeState, now: float) -> float | None:
+def last_contact_time(state: NodeState, now: float) -> float | None:
     """When the node last heard from its leader, or as leader from a majority; else None."""
     role = state.role
     if isinstance(role, Follower) and role.leader_id:

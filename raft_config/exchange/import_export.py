@@ -236,7 +236,7 @@ def _read_values(
             if name in changeable:
                 problems[name] = _describe_error(error, setting, entry.line)
             continue
-        values[name] = latest().exactly(name, value)
+        values[name] = latest().without_conditions(name, value)
         if _is_stored(name, setting, value, states[name].value_text):
             already_stored.append(name)
             del values[name]

@@ -22,7 +22,7 @@ from functools import cached_property
 
 from ..live.setting_state import SettingState, state_in
 from ..node.upkeep import ends_while_off
-from ..schema.resolution import is_same_given
+from ..schema.resolution import is_same_with_conditions
 from ..state_machine import (
     AnyCommand,
     FireSchedule,
@@ -90,7 +90,7 @@ def forecast(
         texts = {name: (old, state.text_of(name)) for name, old in before.items()}
         running = {}  # the end of each value that is temporary afterwards
         for name in decided:
-            if ends := state.ends_of(name):
+            if ends := state.pending_ends(name):
                 running[name] = ends[0]
         yield Forecast(
             scheduled=planned,
@@ -264,7 +264,7 @@ def timeline_in(state: State, name: str, now: float) -> Timeline:
     present = state_in(name, state.text_of(name))
     spans = [Span(start=None, end=None, state=present)]
     waiting = []
-    for end in state.ends_of(name):
+    for end in state.pending_ends(name):
         running = Span(
             start=None, end=None, state=present, schedule_id=end.schedule_id, until=end.apply_at
         )
@@ -312,5 +312,7 @@ def _has_same_values(first: SettingState, second: SettingState) -> bool:
         return repr(first.in_force) == repr(second.in_force)
     # A scheduled change may set a value that equals the default.
     if first.is_default != second.is_default and first.setting:
-        return not (first.problem or second.problem) and is_same_given(first.given, second.given)
+        return not (first.problem or second.problem) and is_same_with_conditions(
+            first.given, second.given
+        )
     return first.has_value_of(second)

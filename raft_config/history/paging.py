@@ -13,7 +13,7 @@ from django.db.models import QuerySet
 from django.db.models.functions import Coalesce, Length
 
 from ..models import Change as ChangeRow
-from ..storage.rows import records_of
+from ..storage.rows import iter_records
 from .records import Change, changes, matching_rows
 
 PAGE_CHARACTERS: Final = 2_000_000
@@ -53,7 +53,7 @@ def oldest_page(**filters: Any) -> Page:
     last_index = _index_that_fills_page(rows)
     if last_index is not None:
         rows = rows.filter(index__lte=last_index)
-    records = sorted(records_of(rows), key=lambda change: (change.index, change.name))
+    records = sorted(iter_records(rows), key=lambda change: (change.index, change.name))
     return Page(records, last_index)
 
 

@@ -46,7 +46,7 @@ from ..state_machine import (
 )
 from ..state_machine import Value as ValueRecord
 from ..storage import stored_settings, stored_version
-from ..storage.rows import last_records, plans_of, records_of, whole_schedule
+from ..storage.rows import iter_plans, iter_records, last_records, whole_schedule
 
 Change = Record
 """One setting changed by one entry: index, name, old, new (texts, None: not set), note."""
@@ -215,7 +215,7 @@ def plans(
     rows = PlanRecord.objects.using(database()).filter(index__gt=after_index or 0)
     if before_index is not None:
         rows = rows.filter(index__lt=before_index)
-    for plan in plans_of(rows):
+    for plan in iter_plans(rows):
         values = under_present_names(plan.values)
         if names is not None:
             values = {name: text for name, text in values.items() if name in names}
@@ -273,19 +273,19 @@ def difference(from_index: int, to_index: int) -> dict[str, tuple[str | None, st
     }
 
 
-def undoing(index: int, made: Iterable[Change] | None = None) -> Reversal:
+def undoing(index: int, changes: Iterable[Change] | None = None) -> Reversal:
     """Return the `Reversal` that undoes the changes of the entry at `index`.
 
     If the expected index of a name is not `index`, the reversal would override a later change. Pass
-    the entry's changes as `made` to save a query if they are already loaded.
+    the entry's `changes` to save a query if they are already loaded.
     """
     oldest, latest = _known_indexes()
     if not oldest < index <= latest:
         raise _unavailable(index)
     present = present_names()
-    if made is None:
-        made = _load_changes(_rows().filter(index=index))
-    changed_names = {present.get(change.name, change.name) for change in made}
+    if changes is None:
+        changes = _load_changes(_rows().filter(index=index))
+    changed_names = {present.get(change.name, change.name) for change in changes}
     states = {
         name: state
         for name, state in _states_at(index - 1).items()
@@ -304,10 +304,10 @@ def scheduled() -> list[Scheduled]:
 
     The end of a temporary change leaves out the settings that were changed again since.
     """
-    return schedule_of(None)
+    return load_schedule(None)
 
 
-def schedule_of(stored: Mapping[str, ValueRecord] | None) -> list[Scheduled]:
+def load_schedule(stored: Mapping[str, ValueRecord] | None) -> list[Scheduled]:
     """Like `scheduled`. Pass the values as `stored` to save a query if they are already loaded."""
     rows = [(row, read_scheduled(row)) for row in whole_schedule(database())]
     pending = [row for row, kind in rows if not isinstance(kind, ChangeRequest)]
@@ -350,7 +350,7 @@ def plan_at(index: int) -> Plan | None:
 
 def plans_at(indexes: Collection[int]) -> list[Plan]:
     """What the entries at `indexes` scheduled or cancelled, under the names as they were stored."""
-    return list(plans_of(PlanRecord.objects.using(database()).filter(index__in=list(indexes))))
+    return list(iter_plans(PlanRecord.objects.using(database()).filter(index__in=list(indexes))))
 
 
 def _reversal(states: NameStates, index: int) -> Reversal:
@@ -434,7 +434,7 @@ def _unavailable(index: int) -> HistoryUnavailableError:
 
 
 def _load_changes(rows: QuerySet[ChangeRow]) -> list[Change]:
-    return list(records_of(rows))
+    return list(iter_records(rows))
 
 
 def _rows() -> QuerySet[ChangeRow]:

@@ -13,7 +13,7 @@ from ..live.setting_state import SettingState, before_and_after, state_in
 from ..models import AnsweredRequest, PlanRecord
 from ..schema import present_names
 from ..state_machine import FIRE_PREFIX, Origin, Plan, is_end
-from ..storage.rows import plans_of
+from ..storage.rows import iter_plans
 from .records import Change, database, plan_at, recent, under_present_names
 
 SEARCHED_PLANS: Final = 200
@@ -79,7 +79,7 @@ def find_end_id(change: Change) -> int:
 def temporary_changes() -> list[Plan]:
     """The latest records that scheduled a temporary value or made one permanent, newest first."""
     rows = PlanRecord.objects.using(database()).filter(expires_at__isnull=False)
-    return list(plans_of(rows[:SEARCHED_PLANS]))
+    return list(iter_plans(rows[:SEARCHED_PLANS]))
 
 
 def were_temporary(texts: Mapping[str, str], plans: Iterable[Plan]) -> set[str]:

@@ -154,7 +154,9 @@ class Segment(NamedTuple):
     is_planned: bool
 
 
-def bar_of(timeline: Timeline, wording: Wording, focus: float | None = None) -> list[Segment]:
+def timeline_bar_segments(
+    timeline: Timeline, wording: Wording, focus: float | None = None
+) -> list[Segment]:
     """The segments of the timeline bar; none if the value never changes for visitors.
 
     A long timeline is shortened to the part around the time `focus`.
@@ -214,7 +216,7 @@ def gaps_in_words(requested: Span, gaps: Sequence[Span], wording: Wording) -> st
     return text % facts
 
 
-def asked_period_in_words(start: float | None, end: float | None, wording: Wording) -> str:
+def requested_period_in_words(start: float | None, end: float | None, wording: Wording) -> str:
     """Describe a change's requested period, without promising that its value stays in force."""
     if not end:
         text = _("Planned from %(start)s.")

@@ -27,7 +27,7 @@ from ..process.refresher import Refresher, refresher_of
 from ..process.worker import TURN_SECONDS
 from ..schema import declared, for_everybody, listeners, own, present_names
 from ..schema.declarations import has_on_change
-from ..schema.resolution import is_same_given
+from ..schema.resolution import is_same_with_conditions
 from ..signals import config_changed
 
 logger = logging.getLogger("raft_config")
@@ -129,7 +129,7 @@ def _listener_arguments(before: Loaded, now: Loaded) -> list[dict[str, Any]]:
         for name in now.declared
         if before.stored_value(name) != now.stored_value(name)
     }
-    pairs = {name: pair for name, pair in pairs.items() if not is_same_given(*pair)}
+    pairs = {name: pair for name, pair in pairs.items() if not is_same_with_conditions(*pair)}
     if not pairs:
         return []
     records = query_committed(

@@ -178,7 +178,7 @@ def may_have_conditions(names: Collection[str], recent: RecentApplies) -> bool:
     return False
 
 
-def shows(index: int) -> bool:
+def reads_reflect(index: int) -> bool:
     """Whether reads reflect at least `index`, which this node must already have applied."""
     if latest().version >= index:
         return True

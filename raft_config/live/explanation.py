@@ -175,7 +175,7 @@ def _check_share(
     basis = condition.share_of
     who = _visitor_name(visitor)
     end = start + (condition.share or 0)
-    position = condition.place_of(visitor, salt)
+    position = condition.visitor_position(visitor, salt)
     if basis and _is_unknown(basis, visitor):
         return _unavailable({basis})
     if position == math.inf and basis:

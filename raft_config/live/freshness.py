@@ -23,10 +23,10 @@ from weakref import WeakKeyDictionary
 from django.db import Error as DatabaseFailure
 
 from ..core.state import NO_CONTACT, Lag, Leader, NodeState
-from ..core.step_context import allowed_silence, contact_of
+from ..core.step_context import allowed_silence, last_contact_time
 from ..node.copies import Standing
 from ..node.node import Node, get_node
-from .cache import latest, shows
+from .cache import latest, reads_reflect
 from .value_set import Loaded
 
 LATE_SECONDS: Final = 5.0
@@ -126,7 +126,9 @@ def freshness() -> Freshness:
         return _without_database(node, loaded)
     # Entries are committed a moment before this process learns of them.
     was_in_service = before is not None and before[1].verdict is not Verdict.BEHIND
-    if not (was_in_service or result.verdict is Verdict.BEHIND or shows(state.last_applied)):
+    if not (
+        was_in_service or result.verdict is Verdict.BEHIND or reads_reflect(state.last_applied)
+    ):
         result = result.with_reasons(Reason.CATCHING_UP)
     if loaded.refresher.problem is not None:
         result = result.with_reasons(Reason.DATABASE)
@@ -146,13 +148,13 @@ def _read_own_freshness(node: Node) -> tuple[NodeState, Freshness]:
         Reason.COPY: node.copies.standing(state, may_query=False) is not Standing.ORIGINAL,
         Reason.HALTED: is_halted,
         Reason.DISAGREEMENT: (
-            not state.is_alone and node.journal.rings.disagreement() == state.node_id
+            not state.is_alone and node.journal.tables.disagreement() == state.node_id
         ),
     }
     since = None
     # The only voter cannot miss a change. It elects itself when it is first used.
     if not (state.is_only_voter and state.leader_id in (None, state.node_id)):
-        contact_at = contact_of(state, now)
+        contact_at = last_contact_time(state, now)
         lag = state.lag
         silence = allowed_silence(state, node.config.timing, now) + LATE_SECONDS
         is_member = bool(state.configuration.members) and not node.is_removed(state)

@@ -122,7 +122,7 @@ class Loaded:
         is_flag = name in self.declared and self.declared[name].is_flag
         return is_flag or name in self.conditional or name in self.off
 
-    def exactly(self, name: str, value: Any) -> Any:
+    def without_conditions(self, name: str, value: Any) -> Any:
         """Return what to write so that everybody gets `value`, removing existing conditions."""
         if self.conditions_of(name) and not isinstance(value, Conditional):
             return Conditional(value)

@@ -42,7 +42,14 @@ from ..core.state import NodeState
 from ..exceptions import CopiedDatabaseError, PeerRejectedError, RaftConfigError
 from ..process.queries import query_in_thread
 from ..storage import DatabaseStorage
-from ..storage.database_identity import ELSEWHERE, home_of, leave_mark, marks_in, place_of, set_home
+from ..storage.database_identity import (
+    ELSEWHERE,
+    database_location,
+    leave_mark,
+    marks_in,
+    set_home,
+    stored_home,
+)
 from .dispatcher import Transport
 
 QUERY_AGAIN_SECONDS: Final = 2.0
@@ -96,7 +103,7 @@ class CopyCheck:
         """Whether the database may be a copy, of a single node too. Writes and sends nothing."""
         state = self._storage.load()
         if state is not None and state.is_alone:
-            return home_of(self._alias) not in ("", place_of(self._alias))
+            return stored_home(self._alias) not in ("", database_location(self._alias))
         return self.standing(state, may_query=False) is not Standing.ORIGINAL
 
     def require_original(self, state: NodeState | None = None) -> None:
@@ -120,7 +127,7 @@ class CopyCheck:
                 self._query_if_due(state)
             if self._is_trusted(state):
                 return Standing.ORIGINAL
-        home, place = home_of(self._alias), place_of(self._alias)
+        home, place = stored_home(self._alias), database_location(self._alias)
         if follows_etcd and not home:  # after an upgrade; there is no URL to query
             if may_query:
                 self._store_home(place)
@@ -154,7 +161,7 @@ class CopyCheck:
         state = self._storage.load()
         if state is None or refusal_of(state, envelope) or not is_known_database(state, envelope):
             return
-        if home_of(self._alias) == ELSEWHERE:
+        if stored_home(self._alias) == ELSEWHERE:
             self.query_again()  # the node may have moved here since
         else:
             self._record_proof(state)
@@ -174,7 +181,7 @@ class CopyCheck:
         state = self._storage.load()
         if state is not None and self._find_mark(state) is False:
             return False
-        self._store_home(place_of(self._alias))
+        self._store_home(database_location(self._alias))
         return True
 
     def marks(self) -> str:
@@ -214,8 +221,8 @@ class CopyCheck:
         else:
             # Only a database away from home queries again. At home, a web server that hangs would
             # block the driver each time.
-            home = home_of(self._alias)
-            if home != place_of(self._alias):
+            home = stored_home(self._alias)
+            if home != database_location(self._alias):
                 is_copy = home and self._refused == state.incarnation
                 due_at = math.inf if is_copy else self._monotonic() + QUERY_AGAIN_SECONDS
         self._next_query = state.incarnation, due_at
@@ -234,8 +241,8 @@ class CopyCheck:
         return None if marks is None else mark in str(marks)
 
     def _record_proof(self, state: NodeState) -> None:
-        place = place_of(self._alias)
-        if home_of(self._alias) != place:
+        place = database_location(self._alias)
+        if stored_home(self._alias) != place:
             self._store_home(place)
         self._proven = state.incarnation
         self.renew_proof()

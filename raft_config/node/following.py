@@ -68,7 +68,7 @@ class PeerProgressPoller:
         monotonic: Callable[[], float] = time.monotonic,
     ) -> None:
         """`monotonic` is the node's clock for the age of an answer."""
-        self._sources_of = sources_of
+        self._progress_sources = sources_of
         self._monotonic = monotonic
         self._changed = threading.Condition()
         """Guards everything below; notified when a poll has ended."""
@@ -83,7 +83,7 @@ class PeerProgressPoller:
             contacts = self._contacts.setdefault(state.lineage, {})
             due: dict[str, Source] = {}
             if time.monotonic() >= self._polled_at + POLL_SECONDS:
-                sources = self._sources_of(state)
+                sources = self._progress_sources(state)
                 due = {name: sources[name] for name in sources.keys() - self._running}
             if due:
                 self._polled_at = time.monotonic()
@@ -104,7 +104,7 @@ class PeerProgressPoller:
         """
         with self._changed:
             contacts = dict(self._contacts.get(state.lineage, {}))
-        for name in self._sources_of(state):
+        for name in self._progress_sources(state):
             contact = contacts.get(name)
             if contact is None:
                 return True

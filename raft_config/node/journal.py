@@ -20,7 +20,7 @@ from ..core.configuration import Configuration
 from ..core.effects import Effect
 from ..core.messages import Rejection
 from ..core.state import NO_CONTACT, UNKNOWN_VERSION, Leader, NodeState
-from ..core.step_context import contact_of
+from ..core.step_context import last_contact_time
 from ..exceptions import CommandError, ConflictError
 from ..storage.journal_tables import SAMPLE_SECONDS, JournalTables, Measurements
 from . import instruments
@@ -45,7 +45,7 @@ class Journal:
     """One per process and node; safe to share between threads."""
 
     def __init__(self, alias: str, clock: Callable[[], float] = time.time) -> None:
-        self.rings = JournalTables(alias)
+        self.tables = JournalTables(alias)
         self.clock = clock
         self._lock = threading.Lock()
         self._measured = Measurements()
@@ -65,7 +65,7 @@ class Journal:
     ) -> None:
         """Store an event. If that fails, the error is logged and the caller continues."""
         try:
-            self.rings.note(
+            self.tables.note(
                 self.clock(), kind, term=term, subject=subject, detail=detail, user=user
             )
         except DatabaseFailure as error:
@@ -103,7 +103,7 @@ class Journal:
         """
         if state.lag is not None and state.lag.since == NO_CONTACT:
             return self.lost_contact_at()
-        return contact_of(state, self.clock())
+        return last_contact_time(state, self.clock())
 
     def _note_members(self, configuration: Configuration, term: int) -> None:
         """Store who belongs to the cluster, unless only an address or a database has changed."""
@@ -122,12 +122,12 @@ class Journal:
 
     def strangers(self) -> list[str]:
         """The nodes that have recently been passed to `note_stranger`."""
-        return self.rings.subjects_since("stranger", self.clock() - 2 * REPEATED_SECONDS)
+        return self.tables.subjects_since("stranger", self.clock() - 2 * REPEATED_SECONDS)
 
     def in_other_clusters(self) -> list[str]:
         """The peers whose answers are still refused, because they come from another cluster."""
         since = self.clock() - 2 * REPEATED_SECONDS
-        return self.rings.subjects_since("refused", since, Rejection.OTHER_GENERATION.value)
+        return self.tables.subjects_since("refused", since, Rejection.OTHER_GENERATION.value)
 
     def _note_once(self, kind: str, subject: str, detail: str) -> None:
         key = (kind, subject, detail)
@@ -141,7 +141,7 @@ class Journal:
 
     def lost_contact_at(self) -> float | None:
         """When the node last heard from the leader that it has lost; None if that is unknown."""
-        event = self.rings.latest_of("no leader")
+        event = self.tables.latest_event("no leader")
         return float(event.detail) if event and event.detail else None
 
     # -- samples
@@ -223,7 +223,7 @@ class Journal:
             self._samples = []
             self._stored_at = now
         try:
-            self.rings.measure(*samples)
+            self.tables.measure(*samples)
         except DatabaseFailure as error:
             logger.debug("Samples were not stored: %s", error)
 

@@ -52,7 +52,7 @@ class Node(BaseNode):
     def __init__(self, config: RaftConfig, transport: Transport, **options: Any) -> None:
         super().__init__(config, transport, **options)
         self._scheduled: tuple[tuple[str, str], ScheduledChanges] | None = None
-        self.following = PeerProgressPoller(self._sources_of, self.monotonic)
+        self.following = PeerProgressPoller(self._progress_sources, self.monotonic)
         self.time_limits = TimeLimits(config.database)
 
     def _scheduled_in(self, state: NodeState) -> ScheduledChanges:
@@ -130,7 +130,7 @@ class Node(BaseNode):
         """Do what is due; return when something will be due next, by the node's clock."""
 
     @abstractmethod
-    def _sources_of(self, state: NodeState, /) -> Mapping[str, Source]:
+    def _progress_sources(self, state: NodeState, /) -> Mapping[str, Source]:
         """The sources to poll for the cluster's progress, by name: see `following`."""
 
     def is_removed(self, state: NodeState) -> bool:
@@ -143,7 +143,7 @@ class Node(BaseNode):
             return state.configuration.index <= state.commit_index
         if state.leader_id:
             return False
-        event = self.journal.rings.latest_of("removed", "leader")
+        event = self.journal.tables.latest_event("removed", "leader")
         return event is not None and event.kind == "removed"
 
     def does_work_of_leader(self) -> bool:

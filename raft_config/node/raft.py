@@ -215,7 +215,7 @@ class RaftNode(Node):
             answers = zip(urls, pool.map(ask, urls), strict=True)
             return {node_id: keys for node_id, keys in answers if keys is not None}
 
-    def _sources_of(self, state: NodeState) -> dict[str, Source]:
+    def _progress_sources(self, state: NodeState) -> dict[str, Source]:
         def ask(peer: str, agreed_url: str) -> PeerProgress:
             url = self.addresses.find(peer, agreed_url)
             seconds = self.config.rpc_timeout_seconds

@@ -45,7 +45,7 @@ from ..state_machine import (
     Record,
     RequestStatus,
 )
-from ..storage.rows import records_of
+from ..storage.rows import iter_records
 from ..writing.consequences import Consequence, ConsequenceKind
 from .wording import changed_value, coming_value
 
@@ -265,7 +265,7 @@ def next_entries(after: int, limit: int = PAGE) -> list[int]:
 def messages(target: Target, after: int, last: int) -> Iterator[Message]:
     """The messages for this target, in order, for the entries after `after` and up to `last`."""
     entries: dict[int, list[Record]] = {}
-    for record in records_of(_reported_rows(after).filter(index__lte=last)):
+    for record in iter_records(_reported_rows(after).filter(index__lte=last)):
         entries.setdefault(record.index, []).append(record)
     plans = {plan.index: plan for plan in history.plans(after_index=after, before_index=last + 1)}
     # Check this last: entries that are applied meanwhile may trim the history.

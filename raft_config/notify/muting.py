@@ -25,7 +25,7 @@ from typing import Final, NamedTuple
 from ..conf import site
 from ..node.node import Node
 from ..state_machine import BOOKMARKS, MUTED, MUTED_UNLESS_MOVED, Bookmark, Value
-from ..storage.database_identity import MOVED, home_of, place_of, set_home
+from ..storage.database_identity import MOVED, database_location, set_home, stored_home
 from ..writing.delivery import send
 
 SITES: Final = f"{BOOKMARKS}*sites"
@@ -90,7 +90,7 @@ def remember_site(node: Node, timeout_seconds: float | None = None) -> None:
         index = stored[SITES].index if SITES in stored else 0
         send(Bookmark(uuid.uuid4().hex, SITES, text, index), timeout_seconds)
     if is_alone:
-        home = home_of(node.config.database)
+        home = stored_home(node.config.database)
         if home not in (here.place, MOVED):
             set_home(node.config.database, MOVED if home else here.place)  # "": not recorded yet
     if MUTED in stored:
@@ -100,7 +100,7 @@ def remember_site(node: Node, timeout_seconds: float | None = None) -> None:
 def unmute(node: Node) -> None:
     """Allow this site to send, at an operator's request. Raises as `send`."""
     if node.state.is_alone:
-        set_home(node.config.database, place_of(node.config.database))
+        set_home(node.config.database, database_location(node.config.database))
     node.copies.require_original()
     if is_muted(node) or node.storage.values([SITES]):  # an unused node must stay empty
         remember_site(node)
@@ -110,7 +110,10 @@ def _this_site(node: Node) -> Site:
     targets = sorted(target.digest for target in node.config.notify)
     domains = sorted(site.domains())[:KEPT_DOMAINS]
     return Site(
-        place_of(node.config.database), site.key_digests()[0], domains, site.digest(targets)
+        database_location(node.config.database),
+        site.key_digests()[0],
+        domains,
+        site.digest(targets),
     )
 
 

@@ -42,4 +42,4 @@ def _is_before_migrate(problem: Exception) -> bool:
     """Whether the tables are missing. Then nothing is stored, and the defaults are correct."""
     if not isinstance(problem, DatabaseFailure):
         return False
-    return vendor_raising(problem).fault_of(problem) is WriteFault.NO_TABLES
+    return vendor_raising(problem).classify_fault(problem) is WriteFault.NO_TABLES

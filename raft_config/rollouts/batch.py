@@ -46,7 +46,7 @@ def stored_rollouts() -> dict[str, Rollout]:
     return rollouts
 
 
-def tallies_of(counted: Iterable[tuple[Draw, Counts]]) -> dict[StepId, Tally]:
+def sum_by_step(counted: Iterable[tuple[Draw, Counts]]) -> dict[StepId, Tally]:
     """Sum these requests into one tally for each step."""
     steps: defaultdict[StepId, tuple[Requests, Requests]] = defaultdict(lambda: ([], []))
     for draw, counts in counted:
@@ -115,7 +115,7 @@ class Batch:
                 self._answered.update(visit.stored.values())
             settled = visit.stored if is_late else ()
             counted += [(draw, counts) for draw in visit.counted_draws() if draw not in settled]
-        for tally in tallies_of(counted).values():
+        for tally in sum_by_step(counted).values():
             self._add(tally)
 
     def _collect_unanswered(self, now: float) -> None:

@@ -27,7 +27,7 @@ from ..schema.text import parse_duration
 from ..state_machine import Answer, Command, StrEnum, encode_command, has_conditions
 from ..writing import delivery, gate
 from ..writing.command_builder import Author, encoded, known_setting
-from ..writing.from_python import Options, PlanOptions, answer_of
+from ..writing.from_python import Options, PlanOptions, write_from_python
 from ..writing.plan import ChangePlan, Encoded, propose_plan
 from ..writing.stored_change import StoredChange
 from .guard import GuardOutcome
@@ -224,7 +224,7 @@ def act(
     With `expected_index`, two people who both ask for the next step take only one.
     """
     delivery.read_latest(name, options.get("timeout_seconds"))
-    return answer_of(
+    return write_from_python(
         lambda: plan_action(name, action, expected_index=expected_index), Author(**options)
     ).index
 

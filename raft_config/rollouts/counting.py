@@ -112,14 +112,14 @@ class Counted(Conditional):
         served = cast("Visitor", visitor).served()
         if not served or served.is_answered:
             return decided_by, value
-        draw = self.draw_of(visitor, decided_by)
+        draw = self.visitor_draw(visitor, decided_by)
         if draw:
             if not isinstance(served.visit, Visit):
                 served.visit = Visit()
             served.visit.note(_with_sender(draw, cast("Visitor", visitor), served))
         return decided_by, value
 
-    def draw_of(self, visitor: VisitorFacts, decided_by: str) -> Draw | None:
+    def visitor_draw(self, visitor: VisitorFacts, decided_by: str) -> Draw | None:
         """The visitor's draw; None unless the share alone decided, and could go either way."""
         conditions = [condition for _text, condition, _value in self.rules]
         text, share, _value = self.rules[self.watched]

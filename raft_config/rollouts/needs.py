@@ -59,7 +59,7 @@ def requirement(rollout: Rollout, text: str) -> str:
     }
 
 
-def point_of(tally: Tally, now: float) -> Point:
+def chart_point(tally: Tally, now: float) -> Point:
     """Summarise these counts as a point for the chart and for `estimate`."""
     groups = tally.new.by_client, tally.old.by_client
     new, old = (group.failed / group.requests if group.requests else None for group in groups)

@@ -141,7 +141,7 @@ class Codec(Generic[T]):
     @cached_property
     def items(self) -> schema.lists.Items:
         """The item type of a list setting. Raises SchemaError if that type is not supported."""
-        return schema.lists.items_of(self._item_type, self.default, self.enum)
+        return schema.lists.declared_items(self._item_type, self.default, self.enum)
 
     @property
     def checks_items(self) -> bool:

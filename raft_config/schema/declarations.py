@@ -18,7 +18,7 @@ from django.utils.functional import Promise
 from ..conf import RaftConfig, get_config, name_of
 from ..exceptions import ConfigurationError, SchemaError
 from .constance import fieldset_groups, fieldset_problems, file_kind, named_field, setting_of_tuple
-from .declarative import Settings, attributes, place_of, registry
+from .declarative import Settings, attributes, declared_in, registry
 from .fields import are_lazy
 from .form_fields import cleaned_if_valid, is_factory
 from .setting import Setting
@@ -140,7 +140,7 @@ def _raw_declarations(
     for owner in classes:
         for attribute, declared_attribute in attributes(owner).items():
             yield (
-                f"{place_of(owner)}.{attribute}",
+                f"{declared_in(owner)}.{attribute}",
                 declared_attribute.name,
                 declared_attribute.setting,
             )

@@ -166,7 +166,9 @@ class Registry:
     def add(self, owner: type[Settings]) -> None:
         # Reloading a module declares its classes again, so replace the earlier class.
         kept = (
-            registered for registered in self.classes if place_of(registered) != place_of(owner)
+            registered
+            for registered in self.classes
+            if declared_in(registered) != declared_in(owner)
         )
         self.classes = (*kept, owner)
 
@@ -177,7 +179,7 @@ class Registry:
 registry = Registry()
 
 
-def place_of(owner: type[Settings]) -> str:
+def declared_in(owner: type[Settings]) -> str:
     """Where the class is declared, for messages."""
     return f"{owner.__module__}.{owner.__qualname__}"
 

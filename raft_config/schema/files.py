@@ -79,7 +79,7 @@ class StoredFile:
         """The content. Raises FileNotFoundError if this node does not have it."""
         from ..models import FileContent  # noqa: PLC0415 - the apps may not be ready yet
 
-        uploaded = given_content(self.digest)
+        uploaded = uploaded_content(self.digest)
         if uploaded is not None:
             return uploaded
         files = FileContent.objects.using(get_config().database)
@@ -105,11 +105,11 @@ def as_data_url(content_type: str, name: str, content: bytes) -> str:
 
 
 _given: Final[dict[str, bytes]] = {}
-"""Recent uploads by digest, up to MAX_GIVEN_BYTES: the most that one change can contain."""
-MAX_GIVEN_BYTES: Final = 32 * MAX_FILE_BYTES
+"""Recent uploads by digest, up to MAX_UPLOADED_BYTES: the most that one change can contain."""
+MAX_UPLOADED_BYTES: Final = 32 * MAX_FILE_BYTES
 
 
-def given_content(digest: str) -> bytes | None:
+def uploaded_content(digest: str) -> bytes | None:
     """Return the content of a recent upload to this process, or None."""
     return _given.get(digest)
 
@@ -122,7 +122,7 @@ def forget_content(digest: str) -> None:
 # -- reading
 
 
-def file_of(source: Any) -> StoredFile:
+def to_stored_file(source: Any) -> StoredFile:
     """Convert an upload, a path or a data URL to a `StoredFile`. Raises ValidationError."""
     if isinstance(source, StoredFile):
         return source
@@ -183,7 +183,7 @@ def _stored_file(name: str, content: bytes) -> StoredFile:
     size = 0
     for old_digest, kept in reversed(list(_given.items())):
         size += len(kept)
-        if size > MAX_GIVEN_BYTES:
+        if size > MAX_UPLOADED_BYTES:
             forget_content(old_digest)
     return StoredFile(name, content_type_of(content, name), len(content), digest)
 
@@ -216,7 +216,7 @@ def content_type_of(content: bytes, name: str) -> str:
 
 def check_image(file: StoredFile) -> None:
     """Raise ValidationError if browsers cannot show the image. A stored file is not rechecked."""
-    content = given_content(file.digest)
+    content = uploaded_content(file.digest)
     if content is None and file.content_type in schema.pictures.PICTURE_TYPES:
         return
     if content is None or schema.pictures.picture_type(content) is None:
@@ -246,7 +246,7 @@ def check_image(file: StoredFile) -> None:
 def load_file(raw: Any) -> StoredFile:
     """Decode a file from the log, or from the data URL in an export. Raises SchemaError."""
     if isinstance(raw, str):
-        return file_of(raw)
+        return to_stored_file(raw)
     try:
         name = require_text(raw["name"])
         content_type = require_text(raw["content_type"])
@@ -282,7 +282,7 @@ class FileWidget(forms.FileInput):
     def render(self, name: str, value: Any, attrs: Any = None, renderer: Any = None) -> SafeString:
         text = self.format_value(value)
         try:
-            preview = file_preview(file_of(text)) if text else ""
+            preview = file_preview(to_stored_file(text)) if text else ""
         except ValidationError:
             text = preview = ""
         file_input = super().render(name, None, attrs, renderer)
@@ -294,7 +294,7 @@ class FileWidget(forms.FileInput):
 
 def file_preview(file: StoredFile) -> SafeString:
     """A thumbnail of an image, or a link to any other file. It need not be stored yet."""
-    is_stored = given_content(file.digest) is None
+    is_stored = uploaded_content(file.digest) is None
     url = file.url if is_stored else file.data_url
     text = file.described()
     if is_stored and url.startswith("data:"):  # do not inline it: a page may show many files
@@ -311,7 +311,7 @@ class FileField(forms.Field):
     widget = FileWidget
 
     def to_python(self, value: Any) -> StoredFile | None:
-        return None if value in self.empty_values else file_of(value)
+        return None if value in self.empty_values else to_stored_file(value)
 
     def bound_data(self, data: Any, initial: Any) -> Any:
         """Redisplay the previous file if the new one was refused, or the field was not sent."""

@@ -202,7 +202,7 @@ class Items:
                 converted[position] = clean(item)
         return converted
 
-    def strangers(self, items: Sequence[Any]) -> list[Any]:
+    def mistyped_items(self, items: Sequence[Any]) -> list[Any]:
         """Return the items whose type differs from that of the default's items."""
         if self.kind is None or self.is_declared or self.enum:
             return []
@@ -400,7 +400,7 @@ class Items:
         return clock(item) if isinstance(item, dt.time) else write(item)
 
 
-def items_of(item_type: Any, default: object, enum: type[Enum] | None) -> Items:
+def declared_items(item_type: Any, default: object, enum: type[Enum] | None) -> Items:
     """Determine the item type from a declaration. Raises SchemaError."""
     if item_type is Any:
         return Items()

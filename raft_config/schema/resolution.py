@@ -42,7 +42,7 @@ def _copy(value: Any) -> Any:
     return str(value) if isinstance(value, Promise) else value
 
 
-def is_same_given(first: Any, second: Any) -> bool:
+def is_same_with_conditions(first: Any, second: Any) -> bool:
     """Whether two values are the same, with their conditions if they have any."""
     parts = (
         [value.value, value.cases] if isinstance(value, Conditional) else [value]

@@ -20,7 +20,7 @@ On Friday, the state is:
 
 End 12 restores the index together with the value, so end 7 applies again from Saturday. Until then
 end 7 remains a single row, which can be replaced or cancelled. In such a chain of ends, none is due
-earlier than the one before it (`State.ends_of`).
+earlier than the one before it (`State.pending_ends`).
 
 Six terms describe overlaps. The first four are fields of a `Command`, `interrupts` is stored in a
 `Scheduled` row, and `waits_for` exists only in `Nesting`, while a command is applied.

@@ -223,7 +223,7 @@ class State:
     def text_of(self, name: str) -> str | None:
         return self.values[name].text if name in self.values else None
 
-    def ends_of(self, name: str) -> list[Scheduled]:
+    def pending_ends(self, name: str) -> list[Scheduled]:
         """The chain of ends: the current value's, then those of the values that it interrupts.
 
         The list is empty if the current value is permanent.
@@ -240,7 +240,7 @@ class State:
 
         Return None if none of `schedule_ids` belongs to an interrupted value.
         """
-        for end, later in pairwise(self.ends_of(name)):
+        for end, later in pairwise(self.pending_ends(name)):
             if later.schedule_id in schedule_ids:
                 return end
         return None
@@ -253,7 +253,7 @@ class State:
         If there is none, return the permanent value and 0.
         """
         text = kept_text(self.text_of(name))
-        for end in self.ends_of(name):
+        for end in self.pending_ends(name):
             if continues(end):
                 return text, end.schedule_id
             text = end.values[name]

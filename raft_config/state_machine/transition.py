@@ -144,7 +144,7 @@ def _ends_to_wait_for(
                 waits_for[name] = end
             continue
         # A permanent value waits for all running values, a temporary one for those it encloses.
-        ends = state.ends_of(name)
+        ends = state.pending_ends(name)
         if command.expires_at:
             ends = [end for end in ends if end.schedule_id in command.encloses]
         if ends:
@@ -233,7 +233,7 @@ def _nesting_when_due(state: State, row: Scheduled, names: Collection[str]) -> N
     for name in names:
         # A shorter value that was due at the same time may have been applied first. Wait for it to
         # end.
-        for end in state.ends_of(name):
+        for end in state.pending_ends(name):
             is_within = row.apply_at <= end.note.changed_at and end.apply_at < until
             if not (is_within and name in end.interrupts):
                 break

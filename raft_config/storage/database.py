@@ -44,7 +44,7 @@ from ..state_machine import (
     Value,
 )
 from .command_validation import refuse_own_records
-from .database_identity import place_of
+from .database_identity import database_location
 from .durability import (
     DurabilityNeededError,
     FlushWatch,
@@ -224,7 +224,7 @@ class DatabaseStorage:
         return Transaction(self._row, row, will_flush=True, must_flush=True)
 
     def _create_row(self) -> Columns:
-        columns = {**encode_state(self.node_defaults()), "home": place_of(self.alias)}
+        columns = {**encode_state(self.node_defaults()), "home": database_location(self.alias)}
         self.created = columns["incarnation"]
         # If two processes do this at once, the second one waits here, and then uses the same row.
         insert_if_missing(self.alias, Node(**columns))
@@ -256,7 +256,7 @@ class DatabaseStorage:
         if incarnation == self._own_incarnation or vendor_of(self.alias).is_file:
             return False  # a SQLite file has a saves file of its own
         if decode_configuration(row["configuration"]).is_only_member(row["node_id"]):
-            place = place_of(self.alias)
+            place = database_location(self.alias)
             is_away_from_home = row["home"] not in ("", place)
             if is_away_from_home and not incarnation.endswith(_incarnation_suffix(place)):
                 return True
@@ -271,7 +271,7 @@ class DatabaseStorage:
                 "so it continues from there; later changes are lost.",
                 row["node_id"],
             )
-        suffix = _incarnation_suffix(place_of(self.alias))
+        suffix = _incarnation_suffix(database_location(self.alias))
         columns = {"incarnation": uuid.uuid4().hex[len(suffix) :] + suffix}
         self._row.update(columns)
         return row | columns

@@ -36,7 +36,7 @@ KEPT_MARK_CHARACTERS: Final = 1024
 """Several processes may leave a mark at once, so the last 64 are kept."""
 
 
-def place_of(alias: str) -> str:
+def database_location(alias: str) -> str:
     """Return the database's current place, which restarts and other host names do not change."""
     vendor = vendor_of(alias)
     if not vendor.is_file:
@@ -46,7 +46,7 @@ def place_of(alias: str) -> str:
     return str(Path(database_file(alias)).stat().st_ino)
 
 
-def home_of(alias: str) -> str:
+def stored_home(alias: str) -> str:
     """What `set_home` has stored; "" if only an earlier release has used the database."""
     return Node.objects.using(alias).values_list("home", flat=True).first() or ""
 

@@ -18,7 +18,7 @@ from .state_machine import HASHES, DatabaseMachine, hash_of
 
 
 @dataclass(frozen=True, slots=True)
-class Examined:
+class NodeContents:
     """A node's state, log and snapshot. The log is compacted, so it fits into memory."""
 
     state: NodeState
@@ -43,7 +43,7 @@ class Examined:
         return StoredSnapshot(self.snapshot_data, is_abridged)
 
 
-def examine(alias: str) -> Examined | None:
+def examine(alias: str) -> NodeContents | None:
     """Read everything as of one instant; None if there is no node yet."""
     with NodeRow(alias).frozen() as row:
         if row is None:
@@ -56,7 +56,7 @@ def examine(alias: str) -> Examined | None:
         names = Member.__dataclass_fields__
         members = (Member(**{name: getattr(row, name) for name in names}) for row in rows)
         history_indexes = Change.objects.using(alias).order_by().values("index").distinct()
-        return Examined(
+        return NodeContents(
             state=decode_state(row),
             base=(row["base_index"], row["base_term"]),
             entries=log.all_entries(),

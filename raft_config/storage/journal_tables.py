@@ -108,7 +108,7 @@ class JournalTables:
         events = Event.objects.using(self.alias).filter(kind=kind, at__gte=at, detail=detail)
         return sorted(set(events.values_list("subject", flat=True)))
 
-    def latest_of(self, *kinds: str) -> Event | None:
+    def latest_event(self, *kinds: str) -> Event | None:
         """The newest event of one of these kinds."""
         return Event.objects.using(self.alias).filter(kind__in=kinds).first()
 

@@ -23,7 +23,7 @@ from ..exceptions import InvariantViolatedError
 from ..models import NODE_ROW, AnsweredRequest, Change, Member, Node, ScheduledChange, StoredValue
 from ..state_machine import EMPTY_SNAPSHOT, MUTED, SEAL, State, Value
 from .archive import checksums_of, history
-from .database_identity import place_of
+from .database_identity import database_location
 from .durability import node_transaction
 from .log import DatabaseLog
 from .node_row import Columns, NodeRow, decode_configuration, decode_state, encode_state
@@ -222,7 +222,7 @@ def _store(alias: str, state: NodeState, base: tuple[int, int]) -> None:
         "base_index": base[0],
         "base_term": base[1],
         "halted_by": "",
-        "home": place_of(alias),
+        "home": database_location(alias),
         "checked_index": 0,
         "checked_hash": 0,
         "values_hash": hash_of(DatabaseMachine(alias).values()) % HASHES,

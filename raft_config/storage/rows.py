@@ -67,7 +67,7 @@ def record_row(record: Record) -> Row:
     return record.index, record.name, record.old, record.new, *_note_row(record.note)
 
 
-def records_of(rows: QuerySet[Change]) -> Iterator[Record]:
+def iter_records(rows: QuerySet[Change]) -> Iterator[Record]:
     """The records in these rows, without a model object for each: there may be many."""
     return map(record_from_row, rows.values_list(*RECORD_COLUMNS))
 
@@ -103,7 +103,7 @@ def plan_row(plan: Plan) -> Row:
     )
 
 
-def plans_of(rows: QuerySet[PlanRecord]) -> Iterator[Plan]:
+def iter_plans(rows: QuerySet[PlanRecord]) -> Iterator[Plan]:
     """The `Plan` objects in these rows, decoded lazily."""
     return map(plan_from_row, rows.values_list(*PLAN_COLUMNS, *NOTE_COLUMNS))
 

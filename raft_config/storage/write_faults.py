@@ -40,13 +40,13 @@ TRIAL_ROWS: Final = 8
 """Each row has a thousand characters, so together they exceed a page of any database."""
 
 
-def fault_of(error: DatabaseFailure) -> WriteFault:
-    return vendor_raising(error).fault_of(error)
+def classify_fault(error: DatabaseFailure) -> WriteFault:
+    return vendor_raising(error).classify_fault(error)
 
 
 def fault_in(alias: str, error: DatabaseFailure) -> WriteFault:
     """Classify an error. Also check permissions: SQLite cannot open a file on a read-only disk."""
-    fault = fault_of(error)
+    fault = classify_fault(error)
     if fault is WriteFault.AWAY and vendor_of(alias).is_file:
         path = Path(database_file(alias))
         if os.access(path, os.R_OK) and not os.access(path.parent, os.W_OK):
@@ -62,7 +62,7 @@ def is_fault_of_database(error: BaseException) -> bool:
     """
     if isinstance(error, (OperationalError, InterfaceError)):
         return True
-    return isinstance(error, DatabaseFailure) and fault_of(error) is not WriteFault.AWAY
+    return isinstance(error, DatabaseFailure) and classify_fault(error) is not WriteFault.AWAY
 
 
 @contextmanager
@@ -71,7 +71,7 @@ def advising_migrate(alias: str) -> Iterator[None]:
     try:
         yield
     except DatabaseFailure as error:
-        if fault_of(error) is WriteFault.NO_TABLES:
+        if classify_fault(error) is WriteFault.NO_TABLES:
             option = "" if alias == DEFAULT_DB_ALIAS else f" --database {alias}"
             problem = str(error).partition("\n")[0]  # PostgreSQL adds the query
             error.args = (f"A migration is missing ({problem}). Run 'manage.py migrate{option}'.",)
@@ -107,7 +107,7 @@ def find_fault(alias: str, *, trial: bool = True) -> tuple[WriteFault, str] | No
     except OSError as error:
         return WriteFault.AWAY, str(error)
     except DatabaseFailure as error:
-        return fault_of(error), str(error).partition("\n")[0]
+        return classify_fault(error), str(error).partition("\n")[0]
     return None
 
 
@@ -138,7 +138,7 @@ def require_readable(alias: str) -> None:
             _read_each_table(alias)
     except DatabaseFailure as error:
         # A missing migration or privilege is left to `find_fault`.
-        if fault_of(error) not in (WriteFault.NO_TABLES, WriteFault.READ_ONLY):
+        if classify_fault(error) not in (WriteFault.NO_TABLES, WriteFault.READ_ONLY):
             raise
 
 

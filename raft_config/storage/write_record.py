@@ -18,7 +18,7 @@ from django.db import Error as DatabaseFailure
 
 from .local.version_file import FAILED, WAITING, WORDS, Words
 from .vendors import WriteFault
-from .write_faults import fault_of
+from .write_faults import classify_fault
 
 LOCKED_SECONDS: Final = 2.0
 """A write that has waited this long counts as blocked. A node holds the lock for milliseconds."""
@@ -62,7 +62,7 @@ class WriteRecord:
         except DatabaseFailure as error:
             # A dropped connection says nothing about the next one. If the database is really
             # unreachable, every read shows that.
-            fault = fault_of(error)
+            fault = classify_fault(error)
             if fault is not WriteFault.AWAY:
                 words[FAILED] = self._now() * _PER_MILLISECOND + FAULTS.index(fault)
             raise

@@ -32,7 +32,7 @@ from ..schema.conditions import Clause
 from ..schema.conditions.comparisons import ORDERS, TEXTS
 from ..schema.conditions.conditional import EQUALITIES, EXACT, FLAGS, NEGATIONS, NODE
 from ..schema.conditions.localized import COMPARISONS, LABELS
-from ..schema.conditions.mistakes import is_pattern, meant_by
+from ..schema.conditions.mistakes import guess_intended_condition, is_pattern
 from ..schema.text import parse_decimal
 from .type_warnings import type_warnings
 
@@ -156,7 +156,7 @@ def _operand_warnings(clause: Clause, known: Mapping[str, Mapping[str, str]]) ->
             continue
         if _is_among(clause.attribute, operand, choices):
             continue
-        meant = meant_by(clause, operand)
+        meant = guess_intended_condition(clause, operand)
         if meant or is_pattern(operand):
             forms = _(
                 "There are no patterns or ranges. Use “starts with”, “ends with”, “contains”, “at "

@@ -20,8 +20,8 @@ from ..history.temporary_values import were_temporary
 from ..history.timeline_text import (
     PLAIN,
     Wording,
-    asked_period_in_words,
     gaps_in_words,
+    requested_period_in_words,
 )
 from ..live.rollout import Rollout
 from ..live.setting_state import SettingState, state_in
@@ -34,7 +34,7 @@ from .consequences import (
     ConsequenceKind,
     Effects,
     cancellation_in_words,
-    if_muted,
+    muted_warnings,
     timeline_consequence,
 )
 from .differences import Difference
@@ -91,7 +91,7 @@ def effects_of(
     differences = [
         Difference(change.name, change.replaced.text, change.after.text) for change in changes
     ]
-    return Effects(differences, consequences + if_muted(present))
+    return Effects(differences, consequences + muted_warnings(present))
 
 
 def effects_of_cancelling(
@@ -126,7 +126,7 @@ def effects_of_cancelling(
             consequences += _still_scheduled(cancelled, trial.timeline, wording)
         consequences.append(timeline_consequence(trial.timeline, wording, start))
     summary = Consequence(ConsequenceKind.CANCELS, "", cancellation_in_words(keeps=is_end))
-    return Effects(differences, [summary, *consequences, *if_muted(present)])
+    return Effects(differences, [summary, *consequences, *muted_warnings(present)])
 
 
 def _find_span(timeline: Timeline, schedule_id: int) -> Span | None:
@@ -157,7 +157,7 @@ def _period_consequence(command: Command, wording: Wording, *, holds: bool) -> C
     start, end = command.apply_at, command.expires_at
     if not holds:
         return Consequence(
-            ConsequenceKind.PERIOD, "", asked_period_in_words(start, end, wording), start
+            ConsequenceKind.PERIOD, "", requested_period_in_words(start, end, wording), start
         )
     if not end:
         text = _("In force from %(start)s.")
@@ -228,7 +228,7 @@ class _Change:
             if span.schedule_id in self.command.replaces:
                 facts = {"name": wording.name(span.state.name), "value": wording.quoted(span.state)}
                 text = _("Replaces the plan that gives %(name)s the value %(value)s.") % facts
-                period = asked_period_in_words(span.start, span.until, wording)
+                period = requested_period_in_words(span.start, span.until, wording)
                 yield Consequence(ConsequenceKind.CANCELS, self.name, f"{text} {period}")
 
     def rollout_consequences(self) -> Iterator[Consequence]:
@@ -407,7 +407,7 @@ class _Change:
         clashes = list(self.trial.clashes(self.command.replaces))
         if not clashes:
             return
-        text = gaps_in_words(clashes[0].plan, clashes[0].gaps, self.wording)
+        text = gaps_in_words(clashes[0].span, clashes[0].gaps, self.wording)
         more = len(clashes) - 1
         if more:
             others = ngettext(

@@ -54,7 +54,7 @@ class Author:
         return str(self.request_id or self._new_id)
 
     def note(self) -> Note:
-        return note_of(self.user, self.comment, self.origin)
+        return build_note(self.user, self.comment, self.origin)
 
     def after_conflict(self) -> Author:
         """A copy with a new request id. A retry under the old id would get the conflict again."""
@@ -174,7 +174,7 @@ def _newest_clauses(value: Any) -> set[Clause]:
         clauses = [
             clause for _text, condition, _value in value.rules for clause in condition.comparisons
         ]
-        return {clause for clause in clauses if clause.is_newest}
+        return {clause for clause in clauses if clause.needs_protocol_5}
     except SchemaError:  # the value was written by a later release
         return set()
 
@@ -298,7 +298,7 @@ def move_needed(
         hides_value = is_temporary and texts and get_node().all_speak(REWRITE_VERSION)
         if hides_value or any(name in switched or state_in(name, text).is_off for text in texts):
             renamed[name] = former
-    note = note_of(user, "", Origin.MAINTENANCE)
+    note = build_note(user, "", Origin.MAINTENANCE)
     return Rewrite(uuid.uuid4().hex, renamed=renamed, note=note) if renamed else None
 
 
@@ -307,7 +307,7 @@ def username_of(user: object) -> str:
     return "" if name is None else str(name)
 
 
-def note_of(user: object, comment: object, origin: str) -> Note:
+def build_note(user: object, comment: object, origin: str) -> Note:
     text = "" if comment is None else str(comment)  # the comment may be a lazy translation
     return Note(time.time(), username_of(user), origin, get_config().node_id, text)
 

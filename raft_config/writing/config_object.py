@@ -20,7 +20,7 @@ from django.db import Error as DatabaseFailure
 from ..compat import is_called_by_mock, is_under_test
 from ..exceptions import StaleReadError
 from ..history.watcher import watcher
-from ..live.cache import latest, on_load, shows
+from ..live.cache import latest, on_load, reads_reflect
 from ..live.reader import Reader, unknown_attribute
 from ..live.tracebacks import hides_secrets
 from ..schema import bind
@@ -254,13 +254,13 @@ def wait_until_applied(
     from ..node.node import get_node  # noqa: PLC0415 - pages that only read need no peers
 
     node = get_node()
-    if version_file_of(node.config).version() == index and shows(index):
+    if version_file_of(node.config).version() == index and reads_reflect(index):
         return  # the usual case of a linearizable read, which needs no query
     seconds = node.config.write_timeout_seconds if timeout_seconds is None else timeout_seconds
     begun_at = time.monotonic() if begun_at is None else begun_at
     remaining_seconds = max(0.0, begun_at + seconds - time.monotonic())
     is_applied = node.wait_until_applied(index, remaining_seconds)
-    if not (is_applied and shows(index)):
+    if not (is_applied and reads_reflect(index)):
         raise StaleReadError(index, node.storage.version(), time.monotonic() - begun_at)
 
 

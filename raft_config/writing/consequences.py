@@ -16,7 +16,7 @@ from ..history.forecast import Timeline
 from ..history.timeline_text import (
     Segment,
     Wording,
-    bar_of,
+    timeline_bar_segments,
     timeline_data,
     timeline_in_words,
 )
@@ -71,7 +71,7 @@ class ConsequenceKind(StrEnum):
     """This node sends no notification of the change."""
 
 
-OF_OVERLAPS: Final = frozenset(
+OVERLAP_WARNINGS: Final = frozenset(
     {ConsequenceKind.CUT_SHORT, ConsequenceKind.END_DROPPED, ConsequenceKind.OVERWRITTEN}
 )
 """The warnings about overlaps with other changes. A setting gets at most one of them."""
@@ -147,7 +147,7 @@ class Effects(NamedTuple):
         return {key: value for key, value in data.items() if value}
 
 
-def if_muted(present: Present | None = None) -> list[Consequence]:
+def muted_warnings(present: Present | None = None) -> list[Consequence]:
     """A warning that no notification is sent, if this node is muted."""
     is_muted = present.is_muted if present else is_node_muted()
     if not is_muted:
@@ -184,5 +184,5 @@ def timeline_consequence(
     `focus` is the start time of the change. A long timeline is shortened to the part around it.
     """
     text = timeline_in_words(timeline, wording, focus)
-    bar = bar_of(timeline, wording, focus)
+    bar = timeline_bar_segments(timeline, wording, focus)
     return Consequence(ConsequenceKind.TIMELINE, timeline.name, text, timeline=timeline, bar=bar)

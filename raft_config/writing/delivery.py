@@ -33,7 +33,7 @@ from ..exceptions import (
     noop,
 )
 from ..history.watcher import watcher
-from ..live.cache import latest, shows
+from ..live.cache import latest, reads_reflect
 from ..live.pins import move_pin, written
 from ..node.node import Node, get_node
 from ..process.queries import query_in_thread
@@ -48,7 +48,7 @@ from ..state_machine import (
     Rewrite,
 )
 from ..storage.vendors import WriteFault
-from ..storage.write_faults import advising_migrate, fault_of
+from ..storage.write_faults import advising_migrate, classify_fault
 from ..transport import tracing
 from .command_builder import id_after_conflict, known_setting
 from .encryption_keys import require_known_keys
@@ -140,7 +140,7 @@ def send(command: AnyCommand, timeout_seconds: float | None = None) -> Answer:
             index = store_at_leader(node, command, deadline)
             answer = _answer_when_applied(node, command.request_id, index, deadline)
         except DatabaseFailure as error:
-            is_readable = fault_of(error) not in (
+            is_readable = classify_fault(error) not in (
                 WriteFault.AWAY,
                 WriteFault.DAMAGED,
                 WriteFault.DISK_FAILS,
@@ -240,7 +240,7 @@ def catch_up(timeout_seconds: float | None = None) -> None:
     with node.waiting():
         index = read_index(timeout_seconds)
         is_applied = node.wait_until_applied(index, max(0.0, deadline - time.monotonic()))
-    if not (is_applied and shows(index)):
+    if not (is_applied and reads_reflect(index)):
         raise UnavailableError(noop("This node lags behind the leader; try again later."))
 
 

@@ -18,7 +18,7 @@ from ..history.timeline_text import Wording, timeline_in_words
 from ..live.setting_state import before_and_after, state_in
 from ..node.node import get_node
 from ..state_machine import Origin, Plan, Scheduled, State, Value, is_end
-from .consequences import OF_OVERLAPS, Consequence, ConsequenceKind, Effects
+from .consequences import OVERLAP_WARNINGS, Consequence, ConsequenceKind, Effects
 from .trial import state_about
 
 
@@ -32,7 +32,7 @@ class StateBeforeEntry:
         self._indexes: dict[str, int] = {}
 
     @cached_property
-    def made(self) -> list[records.Change]:
+    def changes(self) -> list[records.Change]:
         """The changes of values that the entry made."""
         return records.changes(after_index=self.index - 1, before_index=self.index + 1)
 
@@ -49,7 +49,7 @@ class StateBeforeEntry:
     @property
     def entry(self) -> records.Change | Plan | None:
         """Any history record of the entry. All of them have the same note."""
-        return self.made[0] if self.made else self.planned
+        return self.changes[0] if self.changes else self.planned
 
     @cached_property
     def state(self) -> State:
@@ -60,7 +60,7 @@ class StateBeforeEntry:
             if (row.expires_at or row.apply_at) > self.now:
                 state.scheduled[row.schedule_id] = row
         temporary = _names_with_ends(state)
-        texts = records.under_present_names({change.name: change.old for change in self.made})
+        texts = records.under_present_names({change.name: change.old for change in self.changes})
         for name, text in texts.items():
             if text is None:
                 state.values.pop(name, None)
@@ -77,16 +77,16 @@ class StateBeforeEntry:
             if name in scheduled
         }
 
-    def ends_of(self, name: str) -> list[Scheduled]:
+    def pending_ends(self, name: str) -> list[Scheduled]:
         """The chain of ends that the setting had before the entry, if they are still scheduled."""
         if name not in self._temporary:
             return []
         old_value = Value("", self._index_of(name))  # only its index matters
-        return State({name: old_value}, scheduled=self.present.scheduled).ends_of(name)
+        return State({name: old_value}, scheduled=self.present.scheduled).pending_ends(name)
 
     def resumable_end(self, name: str) -> int:
         """The id of the earlier value's end, if its whole chain of ends can apply again; else 0."""
-        ends = self.ends_of(name)
+        ends = self.pending_ends(name)
         if not ends or ends[0].apply_at <= self.now or ends[-1].interrupts.get(name):
             return 0
         # An end that no longer applies is not updated for a new encryption key or a new type, so
@@ -131,7 +131,7 @@ def adapt_for_undo(earlier: Mapping[str, Timeline], effects: Effects, wording: W
 
     consequences = []
     for consequence in effects.consequences:
-        if consequence.name in earlier and consequence.kind in OF_OVERLAPS:
+        if consequence.name in earlier and consequence.kind in OVERLAP_WARNINGS:
             continue
         if consequence.name in not_restored and consequence.kind is ConsequenceKind.WAS_TEMPORARY:
             continue

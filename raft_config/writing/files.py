@@ -16,7 +16,7 @@ from ..conf import get_config
 from ..exceptions import InvalidCommandError, noop
 from ..models import Change, FileContent, PlanRecord, ScheduledChange, StoredValue
 from ..schema import declared
-from ..schema.files import forget_content, given_content, load_file
+from ..schema.files import forget_content, load_file, uploaded_content
 from ..schema.strict_json import parse_typed
 from ..state_machine import MachineCommand
 from ..storage.machines.file_contents import MACHINE
@@ -51,7 +51,7 @@ def store_contents(texts: Iterable[str], submit: Callable[[MachineCommand], Any]
         digest: name for digest, (name, size) in files.items() if _stored_size(digest) < size
     }
     for digest, name in missing.items():
-        content = given_content(digest)
+        content = uploaded_content(digest)
         if content is None:
             raise InvalidCommandError(
                 noop("The content of %(name)s is not on this node. Upload the file again."),

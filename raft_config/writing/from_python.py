@@ -15,7 +15,7 @@ from ..exceptions import CommandError
 from ..node.node import get_node
 from ..state_machine import Answer, Origin
 from .command_builder import Author
-from .consequences import Effects, if_muted
+from .consequences import Effects, muted_warnings
 from .delivery import refuse_within_atomic
 from .outcomes import Writable, write
 from .replay import Replay
@@ -62,7 +62,7 @@ class RolloutOptions(Options, total=False):
     expected_index: int | None
 
 
-def answer_of(
+def write_from_python(
     make_plan: Callable[[], Writable], author: Author, *, may_wait: bool = True
 ) -> Answer:
     """`write` for a program. Raises AwaitingApprovalError if the change has become a request."""
@@ -92,7 +92,7 @@ def _effects_to_log(plan: Writable | Replay) -> Effects:
                 return trial()
         if is_node_muted():
             with translation.override(None):
-                return Effects([], if_muted())
+                return Effects([], muted_warnings())
     except (ValidationError, CommandError):
         pass  # the write itself raises the same error, in the caller's language
     except Exception as error:  # noqa: BLE001 - a line of the log must never stop a change

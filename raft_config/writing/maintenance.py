@@ -40,7 +40,7 @@ from .stored_change import StoredChange
 
 
 @dataclass(frozen=True, slots=True)
-class Stale:
+class StaleNames:
     """What is stored or scheduled under names that the code no longer uses."""
 
     state: State
@@ -54,7 +54,7 @@ class Stale:
     """The `Rewrite.texts` that add the salt to the `unsalted` settings."""
 
 
-def find_stale() -> Stale:
+def find_stale() -> StaleNames:
     state = _settings()
     current_names = present_names()
     used = set(state.values)
@@ -67,7 +67,7 @@ def find_stale() -> Stale:
     texts = salted_texts(state)
     unsalted = {name for name, text in state.texts() if text_key(name, text) in texts}
     undeclared = [name for name in removable if setting_of(name) is None and not is_internal(name)]
-    return Stale(
+    return StaleNames(
         state,
         removed={name: state.index_of(name) for name in sorted(undeclared)},
         renamed={name: current_names[name] for name in sorted(used & current_names.keys())},

@@ -12,7 +12,7 @@ from ..live.setting_state import SettingState
 from ..node.node import get_node
 from ..state_machine import NEST_VERSION
 from .plan import ChangePlan
-from .schedule_changes import Replacement, reason_of
+from .schedule_changes import Replacement, typed_reason
 from .trial import Present
 
 
@@ -109,5 +109,5 @@ def _as_edit(plan: ChangePlan, states: list[SettingState], present: Present) -> 
     ids = {state.index for state in states}
     for row in present.schedule:
         if ids == {row.schedule_id} and row.values.keys() == {*plan.names}:
-            return _with_nesting(Replacement.of(plan, ids, reason_of(row.note)), states)
+            return _with_nesting(Replacement.of(plan, ids, typed_reason(row.note)), states)
     return plan

@@ -50,7 +50,7 @@ from .consequences import Effects, approval_warnings
 from .differences import Difference, text_to_show
 from .earlier_state import adapt_for_undo
 from .files import store_contents
-from .from_python import PlanOptions, answer_of
+from .from_python import PlanOptions, write_from_python
 from .stored_change import StoredChange
 from .trial import Present
 
@@ -450,7 +450,7 @@ def propose_plan(make_plan: Callable[[], ChangePlan], options: PlanOptions) -> A
     for key in ("apply_at", "expires_at"):
         if key in author_options:
             times[key] = author_options.pop(key)
-    return answer_of(lambda: replace(make_plan(), **times), Author(**author_options))
+    return write_from_python(lambda: replace(make_plan(), **times), Author(**author_options))
 
 
 def _rollout_id(request_id: str, name: str) -> str:

@@ -12,7 +12,7 @@ from ..schema.strict_json import plain_value
 from ..state_machine import Answer, Origin
 from .command_builder import Author
 from .delivery import earlier_answer, read_latest
-from .from_python import PlanOptions, answer_of
+from .from_python import PlanOptions, write_from_python
 from .plan import ChangePlan, plan_switch, propose_plan
 
 
@@ -52,7 +52,9 @@ def propose(
         apply_at=apply_at,
         expires_at=expires_at,
     )
-    return answer_of(lambda: plan, Author(user, comment, origin, request_id, timeout_seconds))
+    return write_from_python(
+        lambda: plan, Author(user, comment, origin, request_id, timeout_seconds)
+    )
 
 
 def switch(name: str, options: PlanOptions, *, off: bool) -> int:

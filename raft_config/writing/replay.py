@@ -25,7 +25,7 @@ from ..state_machine import (
 )
 from ..storage.log import DatabaseLog
 from .change_effects import effects_of, effects_of_cancelling
-from .consequences import Effects, if_muted
+from .consequences import Effects, muted_warnings
 from .earlier_state import StateBeforeEntry
 from .trial import Present
 
@@ -43,7 +43,7 @@ class Replay:
         command = self._command()
         record = records.plan_at(self.index)
         if not (names and isinstance(command, Command | CancelSchedule)):
-            return Effects([], if_muted())
+            return Effects([], muted_warnings())
         present = Present.of(StateBeforeEntry(self.index).state)
         if isinstance(command, CancelSchedule):
             texts = {name: record.values[name] for name in names} if record else {}

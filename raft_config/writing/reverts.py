@@ -57,12 +57,12 @@ def plan_revert(index: int, earlier: StateBeforeEntry | None = None) -> ChangePl
     """Return the plan that reverts the entry at `index`. Raises HistoryUnavailableError."""
     earlier = earlier or StateBeforeEntry(index)
     present = earlier.present
-    texts, reset, expected = records.undoing(index, earlier.made)
-    for change in earlier.made:
+    texts, reset, expected = records.undoing(index, earlier.changes)
+    for change in earlier.changes:
         old, new = before_and_after(change)
         name = old.name
         is_same = old.is_off == new.is_off and old.text == present.text_of(name)
-        if is_same and old.text and earlier.ends_of(name) != present.ends_of(name):
+        if is_same and old.text and earlier.pending_ends(name) != present.pending_ends(name):
             # The value is the same, but the entry removed or added its end.
             texts[name] = old.text
             expected[name] = present.index_of(name)
@@ -76,7 +76,7 @@ def plan_revert(index: int, earlier: StateBeforeEntry | None = None) -> ChangePl
         else:
             texts[name] = successor.text
     plan = _plan_old_values(texts, reset, expected)
-    plan = _limit_to_what_changed(plan, earlier.made)
+    plan = _limit_to_what_changed(plan, earlier.changes)
     end_ids = {name: successor.end_id for name, successor in successors.items()}
     plan = _with_ends(plan, earlier, end_ids)
     later = changed_since(plan.expected, index)
@@ -123,7 +123,7 @@ def _successors_of_expired(
         return {}
     successors = {}
     for name in old_texts.keys() & own_end.values.keys():
-        old_ends = earlier.ends_of(name)
+        old_ends = earlier.pending_ends(name)
         is_still_running = old_ends and old_ends[0].apply_at > earlier.now
         old = state_in(name, old_texts[name])
         returns_anyway = old.value_text == own_end.values[name]
@@ -204,7 +204,7 @@ def _plan_old_values(
             resets.append(name)
             continue
         try:
-            values[name] = loaded.exactly(name, settings[name].decode_given(texts[name]))
+            values[name] = loaded.without_conditions(name, settings[name].decode_given(texts[name]))
         except SchemaError as error:
             unreadable[name] = Unreadable(texts[name], error)
             continue

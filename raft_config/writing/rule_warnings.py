@@ -54,7 +54,7 @@ def item_warnings(state: SettingState, wording: Wording) -> list[str]:
     lists = [state.value, *(value for _condition, value in state.cases)]
     mismatched: list[Any] = []
     for items in lists:
-        mismatched += setting.items.strangers(items or ())
+        mismatched += setting.items.mistyped_items(items or ())
     if not mismatched:
         return []
     text = _("%(name)s: the default has items of type %(kind)s, but these are not: %(items)s.")

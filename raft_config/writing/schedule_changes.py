@@ -42,7 +42,7 @@ from .change_effects import effects_of_cancelling
 from .command_builder import Author, changeable_setting, check_together
 from .consequences import Effects, approval_warnings
 from .earlier_state import adapt_for_undo
-from .from_python import Options, answer_of
+from .from_python import Options, write_from_python
 from .gate import WITHOUT_APPROVAL
 from .outcomes import Writable
 from .plan import ChangePlan, Encoded, plan_fields
@@ -224,7 +224,7 @@ def plan_edit(
     # If the value becomes permanent, its end can stay in the schedule, as in `plan_end`.
     keeps_row = is_running and not end and not is_interrupted
     replaces = [] if keeps_row else [schedule_id]
-    return Replacement.of(plan, replaces, reason_of(row.note))
+    return Replacement.of(plan, replaces, typed_reason(row.note))
 
 
 @hides_secrets
@@ -249,7 +249,7 @@ def plan_from_states(
     return ChangePlan(new_values, tuple(sorted(resets)), apply_at=start, expires_at=end)
 
 
-def reason_of(note: Note) -> str:
+def typed_reason(note: Note) -> str:
     """The comment that the author typed, without the text added by an approval or an undo."""
     comment = re.sub(r"^Approved by .*? \(request \d+\): ", "", note.comment)
     return without_undo(comment.removeprefix(WITHOUT_APPROVAL))
@@ -258,8 +258,8 @@ def reason_of(note: Note) -> str:
 def planned_times(row: Scheduled) -> tuple[datetime | None, datetime | None]:
     """The start and end times of a scheduled change. A running temporary value has no start."""
     if is_end(row):
-        return None, datetime_of(row.apply_at)
-    return datetime_of(row.apply_at), datetime_of(row.expires_at)
+        return None, utc_datetime(row.apply_at)
+    return utc_datetime(row.apply_at), utc_datetime(row.expires_at)
 
 
 def planned_states(row: Scheduled) -> dict[str, SettingState]:
@@ -316,7 +316,7 @@ def plan_from_texts(texts: Mapping[str, str | None]) -> ChangePlan:
     return ChangePlan({}, tuple(sorted(texts.keys() - values)), texts=values)
 
 
-def datetime_of(at: float | None) -> datetime | None:
+def utc_datetime(at: float | None) -> datetime | None:
     return datetime_at(at, timezone.utc) if at else None
 
 
@@ -337,7 +337,7 @@ def cancel_schedule(
     If a temporary value has begun, this cancels its end, so the value stays. `end_now` stops it.
     """
     author = Author(user, comment, origin, request_id, timeout_seconds)
-    return answer_of(lambda: plan_cancel(schedule_id), author)
+    return write_from_python(lambda: plan_cancel(schedule_id), author)
 
 
 @hides_secrets
@@ -375,4 +375,4 @@ def _catch_up_and_write(
 ) -> Answer:
     """Catch up before writing: the change may have been scheduled on another node just now."""
     delivery.catch_up(options.get("timeout_seconds"))
-    return answer_of(make_plan, Author(**options))
+    return write_from_python(make_plan, Author(**options))

@@ -55,7 +55,7 @@ class Present:
             _version, stored = stored_settings(records.database())
         self.values = {**stored, **resolve(stored)}
         """The stored values. Renamed settings are also listed under their current names."""
-        rows = records.schedule_of(stored)
+        rows = records.load_schedule(stored)
         self.schedule = [row for row in rows if not isinstance(read_scheduled(row), ChangePart)]
 
     @classmethod
@@ -108,7 +108,7 @@ class Clash(NamedTuple):
     cuts short.
     """
 
-    plan: Span
+    span: Span
     gaps: list[Span]
     """The spans in which the setting has another value instead."""
     is_own: bool

@@ -33,7 +33,13 @@ from .gate import names_that_wait
 from .plan import ChangePlan, plan_fields
 from .rescheduling import RemovedChange, Rescheduling
 from .reverts import changed_since, plan_revert
-from .schedule_changes import Cancellation, Replacement, datetime_of, plan_from_states, reason_of
+from .schedule_changes import (
+    Cancellation,
+    Replacement,
+    plan_from_states,
+    typed_reason,
+    utc_datetime,
+)
 
 
 def plan_undo(index: int, earlier: StateBeforeEntry | None = None) -> ChangePlan | Cancellation:
@@ -74,10 +80,10 @@ class _BeforeScheduleChange(StateBeforeEntry):
         self.now = get_node().clock()
         self.present = present
         self.planned = replace(record, replaced=tuple(rows))
-        self.made = []
+        self.changes = []
 
 
-def can_come_back(record: Plan, present: State) -> bool:
+def can_undo_schedule_change(record: Plan, present: State) -> bool:
     """Like `can_undo`, for an entry that edited or cancelled a scheduled change.
 
     It makes no queries, so it can be called for each entry of a list.
@@ -123,7 +129,7 @@ def _choose_undo(earlier: StateBeforeEntry) -> ChangePlan | Cancellation:
     if own and _has_only_added_an_end(earlier):
         return Cancellation(index, own.values)
     plan = plan_revert(index, earlier)
-    if earlier.planned and not earlier.made:
+    if earlier.planned and not earlier.changes:
         problem = noop(
             "Index %(index)d changed only the schedule, and that cannot be undone any more. Set "
             "or schedule the value that you want."
@@ -169,7 +175,7 @@ def _has_only_added_an_end(earlier: StateBeforeEntry) -> bool:
 
     An example is an interrupted temporary value that got its end back.
     """
-    if earlier.made or earlier.planned is None:
+    if earlier.changes or earlier.planned is None:
         return False
     returning: dict[str, str | None] = {}
     for row in earlier.replaced_rows:
@@ -237,7 +243,7 @@ def _cannot_be_restored(row: Scheduled, before: State) -> bool:
     # The values to restore may be unreadable, because they were not updated for a new encryption
     # key or a new type.
     for name in row.values:
-        if any(state_in(name, end.values[name]).problem for end in before.ends_of(name)):
+        if any(state_in(name, end.values[name]).problem for end in before.pending_ends(name)):
             return True
     return False
 
@@ -254,8 +260,8 @@ def _outlasts_interrupted_value(row: Scheduled, own: Scheduled, earlier: StateBe
     for name in row.values:
         if before.lasting_text(name) != present.lasting_text(name):
             return False
-        for end in present.ends_of(name):
-            if end.schedule_id != own.schedule_id and end not in before.ends_of(name):
+        for end in present.pending_ends(name):
+            if end.schedule_id != own.schedule_id and end not in before.pending_ends(name):
                 return False
     return not _cannot_be_restored(row, before)
 
@@ -291,7 +297,7 @@ def _plan_to_bring_back(
     compared = set(plan.names).difference(changed_since(waiting, earlier.index))
     plan = replace(plan, earlier=earlier.timelines(compared))
     replaces = [own.schedule_id] if own else []
-    return Replacement.of(plan, replaces, reason_of(row.note))
+    return Replacement.of(plan, replaces, typed_reason(row.note))
 
 
 def _plan_values_and_times(row: Scheduled, earlier: StateBeforeEntry) -> ChangePlan:
@@ -300,7 +306,7 @@ def _plan_values_and_times(row: Scheduled, earlier: StateBeforeEntry) -> ChangeP
         states = {
             name: state_in(name, earlier.state.temporary_text(row, name)) for name in row.values
         }
-        return plan_from_states(states, start=None, end=datetime_of(row.apply_at))
+        return plan_from_states(states, start=None, end=utc_datetime(row.apply_at))
     states = {name: state_in(name, text) for name, text in row.values.items()}
-    start = datetime_of(row.apply_at) if row.apply_at > earlier.now else None
-    return plan_from_states(states, start, end=datetime_of(row.expires_at))
+    start = utc_datetime(row.apply_at) if row.apply_at > earlier.now else None
+    return plan_from_states(states, start, end=utc_datetime(row.expires_at))

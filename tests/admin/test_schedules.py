@@ -68,7 +68,7 @@ def test_node_that_nothing_drives_tells_why_a_change_is_late(editor, plan, setti
     assert "raft_node" not in editor.text(SCHEDULES)
     plan(LIMIT=30)
     assert "Start raft_node" in editor.text(SCHEDULES)
-    get_node().journal.rings.measure((time.time(), Measurements(ticks=1)))
+    get_node().journal.tables.measure((time.time(), Measurements(ticks=1)))
     assert "Start raft_node" not in editor.text(SCHEDULES)
 
 

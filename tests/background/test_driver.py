@@ -187,7 +187,7 @@ def test_driver_can_stop_while_its_database_fails(node):
 
 def test_driver_that_was_late_once_is_reported_for_half_a_minute_only(node):
     """A deploy waits for that, and an idle node stores its next samples a minute later."""
-    node.journal.rings.measure(
+    node.journal.tables.measure(
         (node.clock(), Measurements(lateness_seconds=9, ticks=1, late_ticks=1))
     )
     assert status.read().is_late

@@ -15,7 +15,7 @@ from raft_config.cluster.report.findings import DATABASE_FAULTS
 from raft_config.core.events import Propose
 from raft_config.state_machine import Command
 from raft_config.storage.queries import vendor_of
-from raft_config.storage.write_faults import WriteFault, fault_of
+from raft_config.storage.write_faults import WriteFault, classify_fault
 from raft_config.writing.delivery import read_index, submit
 
 from ..cli.conftest import run
@@ -94,4 +94,4 @@ def test_call_before_migrate_raises_the_error_of_django_with_the_remedy(transact
             call()
     finally:
         execute("ALTER TABLE later RENAME TO raft_config_node")
-    assert fault_of(caught.value) is WriteFault.NO_TABLES
+    assert classify_fault(caught.value) is WriteFault.NO_TABLES

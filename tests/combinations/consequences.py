@@ -10,7 +10,7 @@ from copy import deepcopy
 from typing import NamedTuple
 
 from raft_config import Conditional
-from raft_config.writing.consequences import OF_OVERLAPS
+from raft_config.writing.consequences import OVERLAP_WARNINGS
 
 from .comparison import seconds
 
@@ -64,8 +64,10 @@ def check_consequences(said, before, after, setting, *, is_cancellation):
     lasting = [plan for plan in after.data.plans if not (plan.until or plan.ends_change)]
     if not (is_cancellation or is_temporary or setting in after.data.off):
         replaced_at = [seconds(plan.at) for plan in lasting if seconds(plan.at) > start]
-        assert not replaced_at or kinds & OF_OVERLAPS, "it does not say that the value is replaced"
-    assert sum(one.kind in OF_OVERLAPS for one in said) <= 1, f"it warns twice: {kinds}"
+        assert not replaced_at or kinds & OVERLAP_WARNINGS, (
+            "it does not say that the value is replaced"
+        )
+    assert sum(one.kind in OVERLAP_WARNINGS for one in said) <= 1, f"it warns twice: {kinds}"
 
     _check_timeline(said, before, after, setting)
     ends = {firing.at for firing in future if firing.is_end}

@@ -203,7 +203,7 @@ class Model:
         return {
             setting: value
             for setting, value in plan.values.items()
-            if plan.ends_change is None or plan in self.ends_of(setting)
+            if plan.ends_change is None or plan in self.pending_ends(setting)
         }
 
     def rollouts(self):
@@ -214,18 +214,18 @@ class Model:
             if value.under_way and setting in self.declared and not self.declared[setting].is_secret
         }
 
-    def ends_of(self, setting, change=None):
+    def pending_ends(self, setting, change=None):
         """The plan that ends its value, and those of the values that this one interrupts."""
         change = change or self.data.set_by.get(setting)
         for end in self.data.plans:
             if change and end.ends_change == change and setting in end.values:
                 longer = end.resumes.get(setting)
-                return [end, *(self.ends_of(setting, longer) if longer else ())]
+                return [end, *(self.pending_ends(setting, longer) if longer else ())]
         return []
 
     def end_of(self, setting):
         """The plan that ends its value, if that is temporary."""
-        return next(iter(self.ends_of(setting)), None)
+        return next(iter(self.pending_ends(setting)), None)
 
     def undoing(self, change):
         """The values that an undo sets, and the changes that had set them.
@@ -237,7 +237,7 @@ class Model:
             if end.ends_change != change.number:
                 continue
             for setting in values.keys() & end.values.keys():
-                is_running = self.ends_of(setting, set_by.get(setting, -1))
+                is_running = self.pending_ends(setting, set_by.get(setting, -1))
                 if values[setting] and not is_running:
                     values[setting] = end.values[setting]
                     set_by[setting] = end.resumes.get(setting, -1)
@@ -300,7 +300,7 @@ class Model:
         """
         declared, present = self.settings[setting], self.when_on(setting)
         if at and when is None:
-            over = [end for end in self.ends_of(setting) if end.at <= at]
+            over = [end for end in self.pending_ends(setting) if end.at <= at]
             kept = self.meaning_of(setting, over[-1].values[setting]) if over else present
             lasting = self._lasting_value(setting)
             if kept.when and lasting and lasting.under_way:
@@ -360,7 +360,7 @@ class Model:
         end = Plan(until, {}, ends_change=number)
         for setting in settings:
             end.values[setting] = self.data.values.get(setting)
-            for other in self.ends_of(setting):
+            for other in self.pending_ends(setting):
                 if setting in interrupts and other.at > until:
                     end.resumes[setting] = other.ends_change
                     break
@@ -388,7 +388,7 @@ class Model:
 
     def _lasting_value(self, setting):
         """Two temporary values that overlap both end at what was there before the first."""
-        ends = self.ends_of(setting)
+        ends = self.pending_ends(setting)
         return ends[-1].values[setting] if ends else self.data.values.get(setting)
 
     def pass_time(self, now):

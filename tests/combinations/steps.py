@@ -263,12 +263,12 @@ class Steps:
         off_then = {setting: setting in change.off_after for setting in self.model.settings}
         switch = self.model.switches(change.was_off if action == "revert" else off_then)
         ends = {
-            setting: self.model.ends_of(setting, set_by.get(setting, -1))
+            setting: self.model.pending_ends(setting, set_by.get(setting, -1))
             for setting in self._declared(wanted)
         }
         for setting, found in ends.items():
             is_same_value = setting not in values and wanted[setting]
-            if is_same_value and action == "revert" and found != self.model.ends_of(setting):
+            if is_same_value and action == "revert" and found != self.model.pending_ends(setting):
                 return  # Only its end would change, which tests/writing/test_undo.py has.
             if found and not all(map(self._can_be_resumed, found)):
                 return
@@ -484,7 +484,7 @@ class Steps:
 
     def _can_be_resumed(self, end):
         """Otherwise it depends on what maintenance has done to an end that had no effect."""
-        is_whole = all(self.model.ends_of(*longer) for longer in end.resumes.items())
+        is_whole = all(self.model.pending_ends(*longer) for longer in end.resumes.items())
         is_plain = all(
             self.model.can_read(setting, value) and not self._is_secret(setting)
             for setting, value in end.values.items()

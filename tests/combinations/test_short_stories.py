@@ -167,7 +167,9 @@ def test_keeping_or_cancelling_any_plan_is_undone_without_a_warning(tmp_path, ar
 
 @pytest.mark.slow
 def test_an_undo_that_silently_loses_an_end_is_caught(tmp_path, monkeypatch):
-    monkeypatch.setattr("raft_config.writing.earlier_state.StateBeforeEntry.ends_of", lambda *_: [])
+    monkeypatch.setattr(
+        "raft_config.writing.earlier_state.StateBeforeEntry.pending_ends", lambda *_: []
+    )
     monkeypatch.setattr(
         "raft_config.writing.earlier_state.StateBeforeEntry.timelines", lambda *_: {}
     )

@@ -85,7 +85,7 @@ def test_a_plan_for_the_last_day_leaves_the_longer_value_to_go_back_to(shop):
     sale = shop.plan(end=90, X="20")
     shop.fire(shop.plan(80, 90, X="50", nests=True), 80)
 
-    assert [end.schedule_id for end in shop.state.ends_of("X")] == [shop.index, sale]
+    assert [end.schedule_id for end in shop.state.pending_ends("X")] == [shop.index, sale]
     assert shop.future() == {0: "50", 90: "5"}
 
 
@@ -213,7 +213,7 @@ def test_a_rename_and_a_removal_carry_the_interruption_along(shop, sales):
 def test_ends_that_name_each_other_are_no_circle():
     end = Scheduled(1, 10, {"X": "1"}, NOTE, end_of=1, interrupts={"X": 1})
 
-    assert State({"X": Value("2", 1)}, scheduled={1: end}).ends_of("X") == [end]
+    assert State({"X": Value("2", 1)}, scheduled={1: end}).pending_ends("X") == [end]
 
 
 def test_a_snapshot_has_the_new_format_only_while_it_needs_it(shop, sales):
@@ -312,7 +312,7 @@ def test_a_value_is_temporary_only_through_an_end_that_names_it():
     }
     state = State({"X": Value("1", 3), "Y": Value("2", 4)}, {}, rows)
 
-    assert (state.ends_of("X"), state.ends_of("Y")) == ([], [])
+    assert (state.pending_ends("X"), state.pending_ends("Y")) == ([], [])
 
 
 def test_a_snapshot_has_nothing_that_0_2_0_would_refuse_unless_it_is_used(shop):

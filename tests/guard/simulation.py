@@ -10,7 +10,7 @@ from random import Random
 from typing import NamedTuple
 
 from raft_config.live.rollout import Rollout, Step
-from raft_config.rollouts.batch import tallies_of
+from raft_config.rollouts.batch import sum_by_step
 from raft_config.rollouts.counting import Counted
 from raft_config.rollouts.guard import FAILED, GuardOutcome, judge
 from raft_config.rollouts.shares import can_defer
@@ -80,7 +80,7 @@ def _verdicts(site, change, rollout, outage, last_hour):
 
     def draw_for(visitor):
         decided_by, _value = Conditional.case_for(conditions, visitor, rollout.id)
-        return conditions.draw_of(visitor, decided_by)
+        return conditions.visitor_draw(visitor, decided_by)
 
     def draws_of(client, requests):
         """Each draw with its requests. Without a cookie, each request has a new id."""
@@ -106,5 +106,5 @@ def _verdicts(site, change, rollout, outage, last_hour):
                     served = replace(client, failed=1.0)
                 factor = change.more_requests if is_changed else 1
                 counted.append((draw, served.counts(site.random, factor * requests)))
-        tally, before = tally + tallies_of(counted).get(step, Tally()), hour
+        tally, before = tally + sum_by_step(counted).get(step, Tally()), hour
         yield hour, tally, judge(tally, rollout, can_defer=defers)

@@ -5,7 +5,12 @@ from itertools import permutations
 import pytest
 
 from raft_config.history.forecast import Span, Timeline, machine_state_of, timeline_in
-from raft_config.history.timeline_text import Wording, bar_of, changes_in_words, timeline_in_words
+from raft_config.history.timeline_text import (
+    Wording,
+    changes_in_words,
+    timeline_bar_segments,
+    timeline_in_words,
+)
 from raft_config.live.rollout import Rollout, Step
 from raft_config.live.setting_state import setting_state_of, state_in
 from raft_config.schema import Conditional, Setting
@@ -94,7 +99,7 @@ def test_change_of_the_conditions_of_a_setting_that_is_off_begins_no_span():
 
 
 def test_bar_marks_the_planned_parts_and_those_of_a_sale_that_goes_on():
-    bar = bar_of(timeline(plan(20, 2, 9), plan(50, 3, 4, nests=True)), TIMES)
+    bar = timeline_bar_segments(timeline(plan(20, 2, 9), plan(50, 3, 4, nests=True)), TIMES)
     assert [(part[0], part[1], part[3]) for part in bar] == [
         ("5", "now", False),
         ("20", "from 2", True),

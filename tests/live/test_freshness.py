@@ -15,7 +15,7 @@ from raft_config.admin.cluster import charts
 from raft_config.admin.cluster.headlines import headline
 from raft_config.admin.unanswered_saves import cluster_problem
 from raft_config.cluster import describe
-from raft_config.cluster.operate.executor import view_of
+from raft_config.cluster.operate.executor import query_quorum
 from raft_config.cluster.operate.join import forget_all
 from raft_config.cluster.report import overview
 from raft_config.core.events import Receive
@@ -320,7 +320,7 @@ def test_no_page_tries_a_write(node, admin_client, monkeypatch):
     for url in ("/raft/health/ready", "/raft/metrics/", "/admin/raft_config/node/"):
         assert admin_client.get(url).status_code == 200
     assert describe(node).write_fault == ""  # for the pages of the other nodes
-    assert view_of(node).configuration.members  # for the plan of an operation
+    assert query_quorum(node).configuration.members  # for the plan of an operation
 
 
 def test_writes_that_fail_are_a_warning_until_one_succeeds(node):

@@ -91,8 +91,8 @@ def test_event_that_cannot_be_stored_stops_nothing(journal, monkeypatch, failure
     def fail(*_, **__):
         raise failure
 
-    monkeypatch.setattr(journal.rings, "note", fail)
-    monkeypatch.setattr(journal.rings, "measure", fail)
+    monkeypatch.setattr(journal.tables, "note", fail)
+    monkeypatch.setattr(journal.tables, "measure", fail)
     journal.note("leader")
     with journal.timed_write():
         pass

@@ -34,7 +34,7 @@ def move(monkeypatch):
 
     def move(place="another place"):
         for module in (muting, copies, database, rebuild):
-            monkeypatch.setattr(module, "place_of", lambda _alias: place)
+            monkeypatch.setattr(module, "database_location", lambda _alias: place)
 
     return move
 

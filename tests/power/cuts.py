@@ -26,7 +26,7 @@ from raft_config.cluster.report.verify import check
 from raft_config.conf import get_config
 from raft_config.core.state import NodeState
 from raft_config.storage import stored_settings
-from raft_config.storage.inspection import Examined
+from raft_config.storage.inspection import NodeContents
 
 from .desk import elect, make_node
 from .disk import Cut, Disk, Record, read_journal
@@ -188,7 +188,7 @@ class Judge:
         if voted_for not in (None, state.voted_for):
             yield f"the vote was {voted_for}'s in term {state.current_term}: {state.voted_for}"
 
-    def _not_in_the_log(self, found: Examined) -> Iterator[str]:
+    def _not_in_the_log(self, found: NodeContents) -> Iterator[str]:
         """In the same term, no entry that was acknowledged may be missing (Raft §5.3)."""
         terms = {entry.index: entry.term for entry in found.entries}
         for promised_in, index, term in self.promises.stored:
@@ -196,7 +196,7 @@ class Judge:
             if counts and terms.get(index) != term:
                 yield f"entry {index} of term {term} was acknowledged: {terms.get(index)}"
 
-    def _neither_before_nor_after(self, found: Examined) -> Iterator[str]:
+    def _neither_before_nor_after(self, found: NodeContents) -> Iterator[str]:
         """It must be as after some event, and not before the last one that promises rest on."""
         picture = picture_of(found)
         if self.promises.has_failed and picture not in self.events:

@@ -10,7 +10,7 @@ from django.db import transaction
 
 from raft_config.storage import DatabaseStorage
 from raft_config.storage.durability import relax_this_commit
-from raft_config.storage.inspection import Examined, examine
+from raft_config.storage.inspection import NodeContents, examine
 
 
 @dataclass(frozen=True, slots=True)
@@ -21,7 +21,7 @@ class Picture:
     whole: str
 
 
-def picture_of(found: Examined) -> Picture:
+def picture_of(found: NodeContents) -> Picture:
     state = found.state
     promised = (
         state.current_term,
@@ -40,7 +40,7 @@ def _digest(content: object) -> str:
     return hashlib.sha256(repr(content).encode()).hexdigest()[:20]
 
 
-def look(alias: str = "default") -> Examined | None:
+def look(alias: str = "default") -> NodeContents | None:
     """Everything, None while there is no node.
 
     A look flushes nothing, although to PostgreSQL a lock is a change.

@@ -28,7 +28,7 @@ def old(visitors, **counts):
 
 def estimate(*days):
     """After these counts, a day apart."""
-    points = [needs.point_of(tally, day * DAY) for day, tally in enumerate((Tally(), *days))]
+    points = [needs.chart_point(tally, day * DAY) for day, tally in enumerate((Tally(), *days))]
     return needs.estimate(days[-1], ROLLOUT, 0.5, points)
 
 
@@ -64,7 +64,7 @@ def test_visitors_that_still_come_are_waited_for():
 
 def test_old_group_grows_by_its_own_share_of_the_visitors():
     tally = Tally(new=group(range(4), requests=99), old=old(1, requests=99))
-    points = [needs.point_of(counts, day * DAY) for day, counts in enumerate((Tally(), tally))]
+    points = [needs.chart_point(counts, day * DAY) for day, counts in enumerate((Tally(), tally))]
     sentence = "At the present rate, there will be enough visitors in about 2 days."
     assert needs.estimate(tally, ROLLOUT, 0.1, points).sentence == sentence
 
@@ -92,7 +92,7 @@ def test_step_that_will_never_pass_says_so(case):
 
 
 def test_quiet_hours_do_not_show_that_a_step_will_never_pass():
-    points = [needs.point_of(Tally(), at) for at in (0, DAY - 3600)]
+    points = [needs.chart_point(Tally(), at) for at in (0, DAY - 3600)]
     found = needs.estimate(Tally(), ROLLOUT, 0.5, points)
     assert found == ("No request has come in the last 23 hours.", False)
 
@@ -104,7 +104,7 @@ def test_figures_that_may_be_harm_are_no_reason_to_stop_waiting():
 
 def test_step_that_needs_very_many_requests_says_how_many():
     rollout = Rollout("id", "", None, STEPS[1:], min_requests=10_000)
-    points = [needs.point_of(Tally(), 0), needs.point_of(both(9), DAY)]
+    points = [needs.chart_point(Tally(), 0), needs.chart_point(both(9), DAY)]
     assert needs.estimate(both(9), rollout, 0.5, points).sentence.startswith("It needs about 19,")
 
 
@@ -112,11 +112,15 @@ def test_step_that_needs_very_many_requests_says_how_many():
 def test_first_quiet_moments_of_a_step_are_not_taken_for_its_rate(duration, threshold):
     rollout = Rollout("id", "", None, (Step("50 %", duration),))
     for seconds in (threshold - 1, threshold):
-        points = [needs.point_of(Tally(), at) for at in (0, seconds)]
+        points = [needs.chart_point(Tally(), at) for at in (0, seconds)]
         found = needs.estimate(Tally(), rollout, 0.5, points)
         assert (bool(found.sentence), found.is_futile) == (seconds == threshold, False)
 
 
 def test_nothing_is_estimated_without_two_points_of_this_step_and_release():
-    points = [Point(0, 0, None, None), Point(1, 1, None, None, 0, 0), needs.point_of(both(9), DAY)]
+    points = [
+        Point(0, 0, None, None),
+        Point(1, 1, None, None, 0, 0),
+        needs.chart_point(both(9), DAY),
+    ]
     assert needs.estimate(both(9), ROLLOUT, 0.5, points) == ("", False)

@@ -9,7 +9,7 @@ import pytest
 
 from raft_config.live.rollout import Rollout, Step
 from raft_config.rollouts import guard, rates
-from raft_config.rollouts.batch import tallies_of
+from raft_config.rollouts.batch import sum_by_step
 from raft_config.rollouts.counting import Counts, Draw
 from raft_config.storage.buckets import Tally
 
@@ -157,7 +157,7 @@ def test_visitors_with_a_higher_chance_do_not_make_the_new_value_look_like_them(
 @pytest.mark.parametrize("chance", [0.01, 0.5])
 def test_visitors_are_estimated_from_their_buckets(chance):
     draws = (Draw(("id", 0), str(n), n < 10_000 * chance, chance) for n in range(10_000))
-    found = rates.sizes(tallies_of((draw, Counts()) for draw in draws)["id", 0])
+    found = rates.sizes(sum_by_step((draw, Counts()) for draw in draws)["id", 0])
     assert found.new == pytest.approx(10_000 * chance, rel=0.4)
     assert found.new + found.old == pytest.approx(10_000, rel=0.15)
     assert found.evidence < guard.DOUBT

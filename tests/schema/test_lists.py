@@ -389,7 +389,7 @@ def test_items_that_are_no_numbers_are_not_taken_for_thousands():
     ],
 )
 def test_strangers_are_the_items_that_nothing_else_would_refuse(setting, given, strangers):
-    assert setting.items.strangers(given) == strangers
+    assert setting.items.mistyped_items(given) == strangers
 
 
 def test_items_are_written_as_people_type_them(settings):

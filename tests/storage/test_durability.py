@@ -26,7 +26,7 @@ from raft_config.storage import DatabaseStorage
 from raft_config.storage import durability as durability_module
 from raft_config.storage.durability import is_likely_durable
 from raft_config.storage.vendors import PostgreSQL, mysql, postgresql
-from raft_config.storage.write_faults import WriteFault, fault_of
+from raft_config.storage.write_faults import WriteFault, classify_fault
 
 from .helpers import (
     AT,
@@ -230,7 +230,7 @@ def test_step_gives_up_while_another_program_locks_the_row(storage, monkeypatch)
         cursor.execute("SELECT 1 FROM raft_config_node FOR UPDATE")
         error = pool.submit(drain).exception(timeout=20)
     PostgreSQL.openings.clear()
-    assert fault_of(error) is WriteFault.LOCKED
+    assert classify_fault(error) is WriteFault.LOCKED
 
 
 @pytest.mark.skipif(not IS_POSTGRESQL, reason="`test_mysql` has the same")

@@ -17,9 +17,13 @@ def row(transactional_db):
 
 
 def test_new_database_is_at_home(row):
-    assert database_identity.home_of("default") == database_identity.place_of("default") != ""
+    assert (
+        database_identity.stored_home("default")
+        == database_identity.database_location("default")
+        != ""
+    )
     database_identity.set_home("default", database_identity.ELSEWHERE)
-    assert database_identity.home_of("default") == database_identity.ELSEWHERE
+    assert database_identity.stored_home("default") == database_identity.ELSEWHERE
 
 
 def test_only_the_latest_marks_are_kept(row):
@@ -31,7 +35,7 @@ def sqlite_at(monkeypatch, name):
     found = SimpleNamespace(vendor="sqlite", settings_dict={"NAME": name})
     monkeypatch.setattr(database_identity, "vendor_of", lambda _alias: SQLite(found))
     monkeypatch.setattr(database_identity, "database_file", lambda _alias: name)
-    return database_identity.place_of("default")
+    return database_identity.database_location("default")
 
 
 def test_file_keeps_its_place_when_it_is_renamed_and_a_copy_has_another(tmp_path, monkeypatch):
@@ -47,5 +51,5 @@ def test_place_in_postgresql_names_the_server_and_the_database(db, monkeypatch):
     if connection.vendor != "postgresql":
         monkeypatch.setattr(connection, "vendor", "postgresql")
         monkeypatch.setattr(PostgreSQL, "select", lambda *_: [(7412, 16384)])
-    server, database = database_identity.place_of("default").split("/")
+    server, database = database_identity.database_location("default").split("/")
     assert int(server) != 0 < int(database)

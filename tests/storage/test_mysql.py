@@ -16,10 +16,10 @@ from raft_config.exceptions import OutcomeUnknownError
 from raft_config.models import Node
 from raft_config.node.node import get_node
 from raft_config.storage import DatabaseStorage
-from raft_config.storage.database_identity import place_of
+from raft_config.storage.database_identity import database_location
 from raft_config.storage.durability import node_transaction
 from raft_config.storage.vendors import WriteFault
-from raft_config.storage.write_faults import fault_of, find_fault, require_readable
+from raft_config.storage.write_faults import classify_fault, find_fault, require_readable
 
 from ..support import servers
 from .helpers import AT, IS_MYSQL, at_commit, state_of, storage_of
@@ -87,7 +87,7 @@ def test_table_that_is_locked_against_readers_is_a_fault():
         other.query("LOCK TABLES raft_config_node WRITE")
         with pytest.raises(OperationalError) as caught:
             require_readable("default")
-    assert fault_of(caught.value) is WriteFault.LOCKED
+    assert classify_fault(caught.value) is WriteFault.LOCKED
 
 
 @pytest.mark.parametrize("level", ["repeatable read", "serializable", None])
@@ -185,12 +185,12 @@ def test_deadlock_is_no_answer_although_it_ends_the_whole_transaction(monkeypatc
 
 
 def test_place_is_the_same_in_any_time_zone_and_another_for_a_copy(entry):
-    name, place = connection.settings_dict["NAME"], place_of("default")
+    name, place = connection.settings_dict["NAME"], database_location("default")
     entry(OPTIONS={"init_command": "SET time_zone = '+09:00'"})
-    assert place_of("default") == place
+    assert database_location("default") == place
     servers.create_database("mysql", f"{name}_copy", template=name)
     entry(NAME=f"{name}_copy")
-    assert place_of("default") != place
+    assert database_location("default") != place
     servers.drop_database("mysql", f"{name}_copy")
 
 

@@ -230,7 +230,7 @@ def test_copy_of_a_single_node_on_a_server_does_not_count_in_the_originals_file(
     monkeypatch.setattr("raft_config.storage.database.vendor_of", lambda _: Mock(is_file=False))
     lone_node.propose([put("X", "1")], timeout_seconds=20)
     original = lone_node.state.incarnation
-    monkeypatch.setattr("raft_config.storage.database.place_of", lambda _: "staging")
+    monkeypatch.setattr("raft_config.storage.database.database_location", lambda _: "staging")
     incarnations = set()
     for value in "23":
         lone_node.storage._own_incarnation = ""  # as in a new process
@@ -246,7 +246,7 @@ def test_member_on_another_server_keeps_the_incarnation_that_its_peers_know(
 ):
     before = one_of_three.state.incarnation
     monkeypatch.setattr("raft_config.storage.database.vendor_of", lambda _: Mock(is_file=False))
-    monkeypatch.setattr("raft_config.storage.database.place_of", lambda _: "staging")
+    monkeypatch.setattr("raft_config.storage.database.database_location", lambda _: "staging")
     one_of_three.storage._own_incarnation = ""  # as in a new process
     elect(one_of_three)
     assert one_of_three.state.incarnation == before

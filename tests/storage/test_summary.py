@@ -16,7 +16,7 @@ NOW = 100.0
 
 
 @pytest.fixture
-def rings():
+def tables():
     return JournalTables("default")
 
 
@@ -32,30 +32,30 @@ def test_summary_counts_the_stored_entries_and_their_bytes_in_one_query():
     assert (filled.log_entries, filled.log_bytes, len(found)) == (3, 11, 1)
 
 
-def test_leader_since_is_when_the_leader_of_this_term_was_learned(rings):
+def test_leader_since_is_when_the_leader_of_this_term_was_learned(tables):
     storage = follower()
-    rings.note(4.0, "leader", term=0, subject="c")
+    tables.note(4.0, "leader", term=0, subject="c")
     assert storage.summary(NOW).leader_since is None
-    rings.note(5.0, "leader", term=1, subject="b")
-    rings.note(6.0, "leader", term=2, subject="c")
-    rings.note(7.0, "election", term=1, subject="c")
+    tables.note(5.0, "leader", term=1, subject="b")
+    tables.note(6.0, "leader", term=2, subject="c")
+    tables.note(7.0, "election", term=1, subject="c")
     assert storage.summary(NOW).leader_since == 5.0
 
 
-def test_it_is_known_since_when_nobody_leads(rings):
+def test_it_is_known_since_when_nobody_leads(tables):
     storage = storage_of(state_of())
     assert storage.summary(NOW).leader_since is None
     for at in (5.0, 8.0):
-        rings.note(at, "no leader", term=2)
-    rings.note(9.0, "election", term=3, subject="c")
+        tables.note(at, "no leader", term=2)
+    tables.note(9.0, "election", term=3, subject="c")
     assert storage.summary(NOW).leader_since == 8.0
 
 
-def test_last_contact_is_that_with_the_leader_which_was_lost_last(rings):
+def test_last_contact_is_that_with_the_leader_which_was_lost_last(tables):
     storage = storage_of(state_of())
     found = [storage.summary(NOW).lost_contact_at]
     for at, contact in ((5.0, "3.5"), (9.0, "8.25"), (12.0, "")):
-        rings.note(at, "no leader", detail=contact)
+        tables.note(at, "no leader", detail=contact)
         found.append(storage.summary(NOW).lost_contact_at)
     assert found == [None, 3.5, 8.25, None]
 

@@ -16,7 +16,7 @@ from raft_config.storage.log import DatabaseLog
 from raft_config.storage.machines.failures import is_fault_of_node
 from raft_config.storage.state_machine import DatabaseMachine
 from raft_config.storage.vendors import MySQL, PostgreSQL, SQLite, Vendor, WriteFault
-from raft_config.storage.write_faults import fault_of, find_fault, require_readable
+from raft_config.storage.write_faults import classify_fault, find_fault, require_readable
 
 from .helpers import state_of
 
@@ -191,7 +191,7 @@ def raised_by_mysql(kind, code):
 )
 def test_number_of_an_error_decides_and_not_its_class(kind, code, fault, stops):
     error = raised_by_mysql(kind, code)
-    assert (fault_of(error), is_fault_of_node(error)) == (fault, stops)
+    assert (classify_fault(error), is_fault_of_node(error)) == (fault, stops)
 
 
 @pytest.mark.parametrize(

@@ -23,7 +23,7 @@ from raft_config.node.node import get_node
 from raft_config.storage.database_entry import LOCK_TIMEOUT_SECONDS
 from raft_config.storage.write_faults import (
     WriteFault,
-    fault_of,
+    classify_fault,
     find_fault,
     is_fault_of_database,
     require_readable,
@@ -106,7 +106,7 @@ class PsycopgError(Exception):
 )
 def test_fault_of_the_database_is_recognised_by_its_error(error, sqlstate, fault):
     error.__cause__ = PsycopgError(sqlstate)
-    assert fault_of(error) is fault
+    assert classify_fault(error) is fault
     assert is_fault_of_database(error)
 
 
@@ -120,7 +120,7 @@ def test_write_to_a_read_only_database_fails_with_a_known_fault():
     with read_only(), pytest.raises(DatabaseError) as caught:
         Event.objects.create(at=0.0, kind="trial")
     assert is_fault_of_database(caught.value)
-    assert fault_of(caught.value) is WriteFault.READ_ONLY
+    assert classify_fault(caught.value) is WriteFault.READ_ONLY
 
 
 def test_disk_that_is_nearly_full_or_gone_is_known_before_the_trial(monkeypatch):

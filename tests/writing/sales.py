@@ -8,7 +8,7 @@ from raft_config import Conditional, history
 from raft_config.history.timeline_text import Wording, timeline_in_words
 from raft_config.live.setting_state import state_in
 from raft_config.writing.command_builder import Author
-from raft_config.writing.from_python import answer_of
+from raft_config.writing.from_python import write_from_python
 from raft_config.writing.overlaps import nested
 from raft_config.writing.plan import ChangePlan
 from raft_config.writing.trial import Present
@@ -41,7 +41,7 @@ def warnings(plan):
 
 
 def made(plan):
-    return answer_of(lambda: plan, Author()).index
+    return write_from_python(lambda: plan, Author()).index
 
 
 def two_sales():

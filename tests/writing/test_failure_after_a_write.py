@@ -126,7 +126,7 @@ def test_the_first_part_of_a_large_change_has_changed_nothing(small_entries, ada
 def test_the_outcome_is_unknown_if_the_database_cannot_say_what_it_has_stored(deploy):
     locked = OperationalError("database is locked")
     with (
-        mock.patch.object(delivery, "fault_of", return_value=delivery.WriteFault.LOCKED),
+        mock.patch.object(delivery, "classify_fault", return_value=delivery.WriteFault.LOCKED),
         mock.patch.object(get_node().storage, "answer", side_effect=locked),
         pytest.raises(OutcomeUnknownError),
     ):

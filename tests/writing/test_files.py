@@ -23,7 +23,7 @@ from raft_config.exchange import import_export
 from raft_config.models import FileContent
 from raft_config.node.node import get_node
 from raft_config.schema import SchemaError, Setting, declared
-from raft_config.schema.files import StoredFile, _given, file_of, load_file
+from raft_config.schema.files import StoredFile, _given, load_file, to_stored_file
 from raft_config.schema.pictures import is_whole_picture
 from raft_config.storage.machines.file_contents import FileContents
 from raft_config.writing import delivery
@@ -359,8 +359,8 @@ def test_file_whose_content_is_lost_or_short_cannot_be_read(damage):
 
 def test_file_can_be_given_as_a_path_or_without_a_name(tmp_path):
     (path := tmp_path / "logo.png").write_bytes(PNG)
-    assert (file_of(path).name, file_of(path).read()) == ("logo.png", PNG)
-    assert file_of(ContentFile(PNG)).read() == PNG
+    assert (to_stored_file(path).name, to_stored_file(path).read()) == ("logo.png", PNG)
+    assert to_stored_file(ContentFile(PNG)).read() == PNG
 
 
 def test_text_that_is_no_data_url_is_refused():
@@ -384,13 +384,15 @@ def test_stored_document_cannot_become_the_picture():
 
 
 def test_process_keeps_only_the_latest_uploads_in_memory(monkeypatch):
-    monkeypatch.setattr("raft_config.schema.files.MAX_GIVEN_BYTES", 5)
-    digests = [file_of(ContentFile(content, name="a")).digest for content in (b"one", b"two")]
+    monkeypatch.setattr("raft_config.schema.files.MAX_UPLOADED_BYTES", 5)
+    digests = [
+        to_stored_file(ContentFile(content, name="a")).digest for content in (b"one", b"two")
+    ]
     assert list(_given) == digests[1:]
 
 
 def test_field_of_a_file_has_changed_only_with_another_file():
-    field, logo = declared()["LOGO"].formfield(), file_of(ContentFile(PNG, name="logo.png"))
+    field, logo = declared()["LOGO"].formfield(), to_stored_file(ContentFile(PNG, name="logo.png"))
     assert not field.has_changed(None, None)
     assert not field.has_changed(logo, field.widget.format_value(logo))
     assert field.has_changed(logo, "")

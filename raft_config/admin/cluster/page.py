@@ -82,7 +82,7 @@ class ClusterPages(PageAdmin):
         cluster = _overview(may_write=may_write)
         if may_write and not cluster.own.write_fault:  # a flush would wait for a lock
             node.journal.flush(force=True)
-        rings = node.journal.rings
+        journal_tables = node.journal.tables
         now = node.clock()
         entries = LogEntry.objects.using(node.config.database).order_by("-index")
         last_entries = list(entries[: event_text.SHOWN_ENTRIES])
@@ -103,9 +103,10 @@ class ClusterPages(PageAdmin):
             ],
             "drawing": drawing,
             "tables": tables,
-            "graphs": charts.graphs(rings.samples(now), now),
+            "graphs": charts.graphs(journal_tables.samples(now), now),
             "events": [
-                event_text.shown_event(event) for event in rings.events(event_text.SHOWN_EVENTS)
+                event_text.shown_event(event)
+                for event in journal_tables.events(event_text.SHOWN_EVENTS)
             ],
             "lines": event_text.lines(last_entries, cluster.here.commit_index, request.user),
             "may_operate": permissions.operates(request.user),

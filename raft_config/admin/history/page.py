@@ -188,7 +188,7 @@ class HistoryPages(PageAdmin):
         with error_page_if_forgotten():
             undo = _try_plan_undo(earlier)
         entry = earlier.entry
-        names = {present_names().get(change.name, change.name) for change in earlier.made}
+        names = {present_names().get(change.name, change.name) for change in earlier.changes}
         if earlier.planned:
             names.update(earlier.planned.values)
         if visible is not None:

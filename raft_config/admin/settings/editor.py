@@ -257,7 +257,8 @@ class Editor(SavingView):
         if period.expires_at and plan.reset:
             # A reset cannot be temporary, so set the default as an explicit value instead.
             defaults = {
-                name: latest().exactly(name, self.editable[name].default) for name in plan.reset
+                name: latest().without_conditions(name, self.editable[name].default)
+                for name in plan.reset
             }
             return replace(plan, values={**plan.values, **defaults}, reset=()), period
         name = self.target.own_page
@@ -283,7 +284,9 @@ class Editor(SavingView):
         if before.is_default:
             return replace(empty_plan, reset=(name,)), end
         lasting = state_in(name, before.rollout.before) if before.rollout else before
-        return replace(empty_plan, values={name: latest().exactly(name, lasting.given)}), end
+        return replace(
+            empty_plan, values={name: latest().without_conditions(name, lasting.given)}
+        ), end
 
     def _build_preview(self, plan: ChangePlan, period: Period) -> ChangePreview:
         """Raises ValidationError or CommandError for values that a save would refuse."""

@@ -17,7 +17,7 @@ from ...history.timeline_text import timeline_in_words
 from ...schema import Setting, declared
 from ...state_machine import Scheduled, Value, is_end
 from ...writing.plan import ChangePlan
-from ...writing.schedule_changes import plan_edit, planned_states, planned_times, reason_of
+from ...writing.schedule_changes import plan_edit, planned_states, planned_times, typed_reason
 from ..base import PageAdmin
 from ..change_preview import WORDING
 from ..changes import MAX_NAMED, short_labels
@@ -63,7 +63,7 @@ class ScheduledChangeEditor(Editor):
         self.current_id = str(row.schedule_id if row else 0)
         self.seen_id = request.POST.get(SEEN_SCHEDULE_ID, str(opened_id))
         self.has_started = row is not None and is_end(row)
-        self.reason = reason_of(row.note) if row else ""
+        self.reason = typed_reason(row.note) if row else ""
         self.scheduled_values = _scheduled_values(row) if row else self.stored
         has_secret = any(setting.is_secret for setting in settings.values())
         has_rules = len(settings) == 1 and not has_secret

@@ -12,7 +12,7 @@ from django.utils.translation import gettext as _
 from ... import permissions
 from ...history import records
 from ...history.forecast import Span, Timeline, timeline_of
-from ...history.timeline_text import Segment, bar_of, changes_in_words, gaps_in_words
+from ...history.timeline_text import Segment, changes_in_words, gaps_in_words, timeline_bar_segments
 from ...live.cache import latest
 from ...live.setting_state import SettingState, state_in
 from ...node.node import get_node
@@ -21,7 +21,7 @@ from ...schema import Conditional, Setting, brief, display
 from ...schema.conditions.summary import audiences
 from ...schema.formatting import MAX_BRIEF
 from ...state_machine import CancelSchedule, ChangeRequest, Note
-from ...writing.schedule_changes import reason_of
+from ...writing.schedule_changes import typed_reason
 from ..change_preview import WORDING
 from .details import SettingDetails
 
@@ -154,7 +154,7 @@ class Summary:
 
     @property
     def bar(self) -> list[Segment]:
-        return bar_of(self.timeline, BRIEF)
+        return timeline_bar_segments(self.timeline, BRIEF)
 
     @property
     def has_facts(self) -> bool:
@@ -185,7 +185,7 @@ class Summary:
         state = self.details.state
         changeable_ids = set()
         if state.planned or state.end:
-            for row in records.schedule_of(latest().stored):
+            for row in records.load_schedule(latest().stored):
                 if permissions.may_change_all(self.details.user, row.values):
                     changeable_ids.add(row.schedule_id)
         return [
@@ -230,7 +230,7 @@ class Summary:
         return Fact(
             text=text % params,
             action=None,
-            comment=reason_of(note),
+            comment=typed_reason(note),
             user=note.user,
             schedule_id=span.schedule_id,
             buttons=tuple(buttons),

@@ -50,7 +50,7 @@ def plan_here(node: Node, operation: Operation) -> OperationPlan:
     if operation.name == "drain" and state.drained:
         text = _("Node %(node)s is already drained.") % {"node": node.node_id}
         return OperationPlan(text, is_done=True)
-    view = view_of(node)
+    view = query_quorum(node)
     if operation.name in ("add", "set_url"):
         view = replace(view, problem=_problem_at(node, operation))
     plan = make_plan(view, operation)
@@ -68,7 +68,7 @@ def note_event(node: Node, operation: Operation, text: str) -> None:
     node.journal.note("operator", subject=operation.node_id, detail=text, user=operation.user)
 
 
-def view_of(node: Node) -> QuorumView:
+def query_quorum(node: Node) -> QuorumView:
     """Query every member: the leader's own view still includes one that has just died."""
     observed = combine(node, query_others(node), trial=False, with_rollouts=False)
     sound = [facts for facts in observed.survivors if not facts.is_rolled_back]
@@ -126,11 +126,11 @@ def _carry_out(node: Node, operation: Operation) -> int:
             change = ChangeAddress(node_id, operation.address)
             return require_raft(node).change_members(change, timeout_seconds=seconds).index
         case "transfer":
-            target = node_id or transfer_target(view_of(node), node.node_id)
+            target = node_id or transfer_target(query_quorum(node), node.node_id)
             transfer_to(node, target)
         case "drain":
             if node.state.is_leader:
-                target = transfer_target(view_of(node), node.node_id)
+                target = transfer_target(query_quorum(node), node.node_id)
                 if target:
                     transfer_to(node, target)
             node.process(Drain(drained=True))

@@ -134,7 +134,7 @@ def resume_after_other_driver(node: Node) -> None:
     last_seen = node.latest.seen
     if last_seen is None or not last_seen.drained:
         return
-    event = node.journal.rings.latest_of(STOPPED, RESUMED, "operator")
+    event = node.journal.tables.latest_event(STOPPED, RESUMED, "operator")
     if event is not None and event.kind == STOPPED and event.subject != _DRIVER_ID:
         _end_drain(node)
 

@@ -15,7 +15,7 @@ from ...exceptions import (
 from ...node.node import Node, get_node
 from ...transport.calls import read_reply
 from ...writing.leader_client import Attempts
-from .executor import answer_here, note_event, view_of
+from .executor import answer_here, note_event, query_quorum
 from .plans import NODE_OPERATIONS, PLANS, Operation, OperationPlan
 
 MIN_ATTEMPT_SECONDS = 0.5
@@ -102,7 +102,7 @@ def _attempt(
 
 def _no_leader_error(node: Node) -> UnavailableError:
     """Return the error for a cluster without a leader. It says how many voters are up."""
-    view = view_of(node)
+    view = query_quorum(node)
     sentence = noop(
         "There is no leader: %(up)d of %(voters)d voters are up, and %(needed)d are needed. Start "
         "more nodes. `raft_doctor` says what is wrong with each."

@@ -17,7 +17,7 @@ from ...node.node import Node
 from ...node.reachability import SKIP_SECONDS
 from ...state_machine import SKIPPED, MachineCommand, SkipCommand, decode_command
 from ...storage.machines.commands import shortened
-from ...writing.command_builder import note_of
+from ...writing.command_builder import build_note
 from ...writing.delivery import submit
 from ..report.facts import Facts
 from ..report.survey import query_all
@@ -81,7 +81,7 @@ def skip(
     node: Node, command: SkipCommand, *, user: str, comment: str, timeout_seconds: float | None
 ) -> None:
     """Make every node skip the entry. Raises the errors of `propose`."""
-    command = replace(command, note=note_of(user, comment, "cli"))
+    command = replace(command, note=build_note(user, comment, "cli"))
     node.journal.note("skipping", detail=str(command.index), user=user)  # lets this node lead
     submit(command, SKIP_SECONDS if timeout_seconds is None else timeout_seconds)
 

@@ -97,7 +97,7 @@ def _should_compare(node: Node) -> bool:
     """
     state = node.state
     is_responsible = state.is_leader or ETCD in state.configuration.by_id
-    return is_responsible or bool(node.journal.rings.disagreement())
+    return is_responsible or bool(node.journal.tables.disagreement())
 
 
 def _own_hashes(node: Node) -> dict[int, int]:
@@ -113,7 +113,7 @@ def compare_hashes(
     `before` holds this node's hashes from before the query. Its current hashes are used too.
     """
     ours = {**before, **_own_hashes(node)}
-    reported_id = node.journal.rings.disagreement()
+    reported_id = node.journal.tables.disagreement()
     generation = node.state.configuration.generation
     agrees = _agreement_by_peer(ours, answers, generation)
     differing = sorted(node_id for node_id, is_equal in agrees.items() if not is_equal)

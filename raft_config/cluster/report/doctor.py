@@ -22,7 +22,7 @@ from ...core.state import PROTOCOL_VERSION
 from ...exceptions import ConfigurationError, PeerRejectedError, RaftConfigError
 from ...live.cache import latest
 from ...node.etcd.node import EtcdNode
-from ...node.etcd.status import endpoints_of
+from ...node.etcd.status import describe_endpoints
 from ...node.node import Node
 from ...node.runtime import CANNOT_TAKE_PART
 from ...schema import DecryptionError, SchemaError, Setting
@@ -173,7 +173,7 @@ def _check_certificates(node: Node, observed: Observation) -> Iterator[Finding]:
                 is_soon = expires_at - time.time() < CERTIFICATE_WARNING_SECONDS
                 kind = findings.CERTIFICATE_EXPIRES if is_soon else findings.CERTIFICATE
                 until = local_time(expires_at)
-                yield kind(observed.subject_of(node_id), node=node_id, url=url, until=until)
+                yield kind(observed.finding_subject(node_id), node=node_id, url=url, until=until)
 
 
 def _probe(node: Node, observed: Observation) -> Probes:
@@ -241,7 +241,7 @@ def _query_etcd(node: EtcdNode) -> RaftConfigError | None:
 
 def _check_etcd(node: EtcdNode) -> Iterator[Finding]:
     """Yield findings about etcd's endpoints, the other nodes, and this node's lag."""
-    for url, state, problem in endpoints_of(node.etcd):
+    for url, state, problem in describe_endpoints(node.etcd):
         kind = findings.ETCD_ENDPOINT_FAILS if problem else findings.ETCD_ENDPOINT
         yield kind(url, url=url, state=state, problem=problem)
     try:

@@ -23,7 +23,7 @@ from .wrong_databases import (
 def check_member(observed: Observation, peer: MemberOverview, probes: Probes) -> Iterator[Finding]:
     if peer.node_id == ETCD:
         return  # the summary covers etcd, and raft_doctor queries each endpoint
-    subject = observed.subject_of(peer.node_id)
+    subject = observed.finding_subject(peer.node_id)
     names = {"node": peer.node_id, "url": peer.member.address}
     facts = peer.facts
     if facts is None:
@@ -65,7 +65,7 @@ def check_condition(observed: Observation, facts: Facts, probes: Probes) -> Iter
     """The problems that a node reports about itself."""
     is_self = facts.node_id == observed.own.node_id
     node_id = facts.node_id
-    subject = observed.subject_of(node_id)
+    subject = observed.finding_subject(node_id)
     if facts.write_fault and not is_self:  # this node's own fault is in the summary
         yield write_fault(facts, subject)
     is_in_summary = not observed.own.write_fault and facts in all_halted(observed)

@@ -171,7 +171,7 @@ class Observation:
         sound = [facts.node_id for facts in self.survivors if not facts.is_rolled_back]
         return [node_id for node_id in sound if node_id in self.configuration.voters]
 
-    def subject_of(self, node_id: str) -> str:
+    def finding_subject(self, node_id: str) -> str:
         """Return the `Finding.subject` for a finding about this member."""
         return "node" if node_id == self.own.node_id else f"node {node_id}"
 

@@ -123,7 +123,7 @@ def overview_of(observed: Observation, *more: Finding) -> ClusterOverview:
         return ClusterOverview(**vars(without_members), summary=summary, findings=())
     explained = {finding.subject for finding in (summary, *others)}
     new = new_peers(observed.config, observed.configuration)
-    missing = [node_id for node_id in new if observed.subject_of(node_id) not in explained]
+    missing = [node_id for node_id in new if observed.finding_subject(node_id) not in explained]
     has_peers = (
         observed.nodes and observed.config.engine != ETCD and not observed.is_between_engines
     )

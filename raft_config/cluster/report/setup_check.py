@@ -81,7 +81,7 @@ def _left_out_of_peers(observed: Observation, answered: dict[str, Facts]) -> Ite
 def _values_left_behind(observed: Observation, answered: dict[str, Facts]) -> Iterator[Finding]:
     silent = ", ".join(node_id for node_id, _, answer in observed.peers if not answer.facts)
     for facts in left_behind_by([observed.own, *answered.values()]):
-        subject = observed.subject_of(facts.node_id)
+        subject = observed.finding_subject(facts.node_id)
         if facts.left_behind == LeftBehind.SETTINGS:
             remedy = findings.UNLESS_PEERS_HAVE_THEM if silent else ""
             yield findings.VALUES_LEFT_BEHIND(

@@ -9,7 +9,7 @@ from django.db import Error as DatabaseFailure
 from ...conf import ETCD, get_config
 from ...core.configuration import Member
 from ...core.state import UNKNOWN_VERSION, Follower, Leader, NodeState
-from ...core.step_context import allowed_silence, contact_of
+from ...core.step_context import allowed_silence, last_contact_time
 from ...node.copies import Standing
 from ...node.journal import IDLE_SECONDS
 from ...node.node import Node, get_node
@@ -145,7 +145,7 @@ def from_summary(node: Node, summary: NodeSummary) -> ClusterStatus:
         is_late=lateness_seconds > LATE_SHARE * timeout,
         disagreement=disagreement,
         next_change_in_seconds=next_change_in_seconds,
-        contact_at=contact_of(state, now) or summary.lost_contact_at,
+        contact_at=last_contact_time(state, now) or summary.lost_contact_at,
         standing=node.copies.standing(state, may_query=False).value,
         is_sealed=summary.is_sealed,
     )
@@ -170,7 +170,7 @@ def is_copy() -> bool:
 
 def _driver_lateness(node: Node, now: float) -> float:
     """Return the driver's maximum delay in its latest samples, in seconds."""
-    samples = [sample for sample in node.journal.rings.samples(now) if sample.ticks]
+    samples = [sample for sample in node.journal.tables.samples(now) if sample.ticks]
     delays = []
     for sample in samples[-LATEST_SAMPLES:]:
         # An idle node stores a sample only once a minute, so a late one could stay among the latest

@@ -31,7 +31,7 @@ from ...node.node import Node
 from ...state_machine import HISTORY_ENTRIES, TRIMMED_EVERY, Record, decode_command
 from ...state_machine.snapshot import NO_END, Archive, stream_snapshot
 from ...storage import archive
-from ...storage.inspection import Examined, examine
+from ...storage.inspection import NodeContents, examine
 from ...storage.machines.digests import take_digests
 from ...storage.machines.registry import names_of_machines
 from ...storage.node_row import NodeRow
@@ -84,7 +84,7 @@ def verify(
     return findings
 
 
-def check(examined: Examined, on_progress: ProgressListener = ignore_progress) -> list[Finding]:
+def check(examined: NodeContents, on_progress: ProgressListener = ignore_progress) -> list[Finding]:
     """Check this node without querying its peers."""
     tables = _wrong_tables(examined, on_progress)
     entry_count = len(examined.entries)
@@ -107,7 +107,7 @@ def check(examined: Examined, on_progress: ProgressListener = ignore_progress) -
     return findings
 
 
-def _wrong_indexes(examined: Examined) -> Iterator[str]:
+def _wrong_indexes(examined: NodeContents) -> Iterator[str]:
     state = examined.state
     order = {
         "base": examined.base[0],
@@ -125,7 +125,7 @@ def _wrong_indexes(examined: Examined) -> Iterator[str]:
         yield _("the last entry's term, %(term)d, is above %(current)d") % facts
 
 
-def _wrong_log(examined: Examined) -> Iterator[str]:
+def _wrong_log(examined: NodeContents) -> Iterator[str]:
     index, term = examined.base
     for entry in examined.entries:
         facts = {"index": entry.index, "before": index, "missing": index + 1}
@@ -154,7 +154,7 @@ def _wrong_log(examined: Examined) -> Iterator[str]:
         }
 
 
-def _wrong_snapshot(examined: Examined) -> Iterator[str]:
+def _wrong_snapshot(examined: NodeContents) -> Iterator[str]:
     meta = examined.snapshot
     state = examined.state
     if meta is None:
@@ -168,7 +168,7 @@ def _wrong_snapshot(examined: Examined) -> Iterator[str]:
         yield _("its content does not match its checksum")
 
 
-def _history_check(examined: Examined) -> Iterator[tuple[str, list[str], str]]:
+def _history_check(examined: NodeContents) -> Iterator[tuple[str, list[str], str]]:
     """Compare the history that an abridged snapshot leaves out with the checksums in it."""
     if not examined.stored.is_abridged or any(_wrong_snapshot(examined)):
         return
@@ -196,7 +196,7 @@ def _shortened_list(names: list[str]) -> str:
     return ", ".join(names[:MAX_SHOWN]) + (", …" if len(names) > MAX_SHOWN else "")
 
 
-def _wrong_members(examined: Examined) -> Iterator[str]:
+def _wrong_members(examined: NodeContents) -> Iterator[str]:
     configurations = [entry.configuration for entry in examined.entries if entry.configuration]
     if examined.snapshot is not None:
         configurations.insert(0, examined.snapshot.configuration)
@@ -208,7 +208,7 @@ def _wrong_members(examined: Examined) -> Iterator[str]:
         yield _("the table of members (%(table)s) differs from those in force (%(own)s)") % names
 
 
-def _wrong_tables(examined: Examined, on_progress: ProgressListener) -> Iterator[str]:
+def _wrong_tables(examined: NodeContents, on_progress: ProgressListener) -> Iterator[str]:
     try:
         machine = replay(examined, examined.state.last_applied, on_progress)
     except RaftConfigError as problem:
@@ -225,7 +225,7 @@ def _wrong_tables(examined: Examined, on_progress: ProgressListener) -> Iterator
 
 
 def replay(
-    examined: Examined, through: int, on_progress: ProgressListener = ignore_progress
+    examined: NodeContents, through: int, on_progress: ProgressListener = ignore_progress
 ) -> MemoryStateMachine:
     """Return the state machine at index `through`, rebuilt from the snapshot and the log.
 
@@ -275,7 +275,7 @@ def _rows_by_key(rows: Any) -> dict[str, Any]:
 # -- the peers
 
 
-def check_peers(node: Node, examined: Examined) -> list[Finding]:
+def check_peers(node: Node, examined: NodeContents) -> list[Finding]:
     """Compare with each peer, at the index that it has applied."""
     # Skip etcd: it applies nothing, and the nodes that follow it do not call each other.
     peers = examined.state.configuration.by_id.keys() - {node.node_id, ETCD}
@@ -314,7 +314,7 @@ def _check_peer(node: Node, peer: str, seconds: float) -> Finding:
     return unknown(subject, too_late) if is_in_doubt else error(subject, text % index, remedy)
 
 
-def _digest_at(alias: str, own: Examined, index: int) -> str:
+def _digest_at(alias: str, own: NodeContents, index: int) -> str:
     """Return the digest that a peer must have at `index`.
 
     The history before an abridged snapshot is read from its table.

@@ -42,7 +42,7 @@ def wrong_database(observed: Observation, peer: MemberOverview, facts: Facts) ->
 
 def older_copy(observed: Observation, facts: Facts) -> Finding:
     remedy, places = how_to_rejoin(observed, facts.node_id)
-    return findings.OLDER_COPY(observed.subject_of(facts.node_id), remedy=remedy, **places)
+    return findings.OLDER_COPY(observed.finding_subject(facts.node_id), remedy=remedy, **places)
 
 
 def other_cluster(observed: Observation, node_id: str, url: str, facts: Facts) -> Finding:

@@ -153,6 +153,6 @@ def _plan(
             continue
         if repr(value) != repr(present[name]):
             had_rules = isinstance(present[name], Conditional)
-            values[name] = loaded.exactly(name, value) if had_rules else value
+            values[name] = loaded.without_conditions(name, value) if had_rules else value
     expected = {name: loaded.index_of(name) for name in values}
     return replace(plan, values=values, expected=expected), problems

@@ -13,7 +13,7 @@ from ...schema import declared, stubs
 from ...state_machine import Origin, Rewrite
 from ...writing.maintenance import (
     Rewriting,
-    Stale,
+    StaleNames,
     find_reencryption,
     find_stale,
     history_with_older_keys,
@@ -73,7 +73,7 @@ def _stale(terminal: Terminal, options: Namespace) -> Exit:
     return terminal.answer({**data, "index": index}, [*lines, ending])
 
 
-def _stale_lines(stale: Stale) -> list[str]:
+def _stale_lines(stale: StaleNames) -> list[str]:
     def line(text: str, name: str, present_name: str) -> str:
         value = stale.state.text_of(name)
         shown = _("a scheduled change") if value is None else text_line(present_name, value)

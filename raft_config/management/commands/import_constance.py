@@ -27,7 +27,7 @@ from ...conf.translation import localized_message
 from ...exceptions import noop
 from ...schema import SchemaError, declared
 from ...schema.constance import file_kind
-from ...schema.files import file_of
+from ...schema.files import to_stored_file
 from ..cli.command import TerminalCommand
 from ..cli.copied_values import (
     copy_options,
@@ -107,7 +107,7 @@ def _replace_path(stored: dict[str, Any], name: str, default: object) -> list[st
     elif path:
         try:
             with default_storage.open(str(path)) as file:
-                stored[name] = file_of(file)
+                stored[name] = to_stored_file(file)
         except ValidationError as error:
             stored[name] = error
         except Exception as error:  # noqa: BLE001 - each storage has errors of its own

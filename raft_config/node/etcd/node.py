@@ -173,7 +173,7 @@ class EtcdNode(Node):
             self.pull()
         return self.state
 
-    def _sources_of(self, state: NodeState) -> dict[str, Source]:
+    def _progress_sources(self, state: NodeState) -> dict[str, Source]:
         return {ETCD: own_connections(self.config.database)(partial(self._ask_etcd, state))}
 
     def _ask_etcd(self, state: NodeState) -> PeerProgress:

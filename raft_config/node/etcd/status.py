@@ -70,7 +70,7 @@ def describe_etcd(
     }
 
 
-def endpoints_of(log: EtcdLog) -> Iterator[tuple[str, str, str]]:
+def describe_endpoints(log: EtcdLog) -> Iterator[tuple[str, str, str]]:
     """For each endpoint: its URL, its state, and what is wrong ("" if nothing is)."""
     for endpoint in log.client.options.endpoints:
         yield endpoint, *_describe_endpoint(log, endpoint)

@@ -191,7 +191,7 @@ class Clause:
         )
 
     @property
-    def is_newest(self) -> bool:
+    def needs_protocol_5(self) -> bool:
         """Whether release 0.2.0 would reject this clause, or compare its operands as strings."""
         return (
             self.operator not in _SECOND_OPERATORS
@@ -298,7 +298,7 @@ class Condition:
         is_exact = self.share_of in EXACT
         return min((text_of(value, is_exact=is_exact) for value in values), default="")
 
-    def place_of(self, visitor: VisitorFacts, salt: str) -> float:
+    def visitor_position(self, visitor: VisitorFacts, salt: str) -> float:
         """Return the visitor's position from 0 to 100, or infinity if there is no id.
 
         Positions are evenly distributed, and differ for each salt.
@@ -423,7 +423,7 @@ class Conditional:
     def case_for(self, visitor: VisitorFacts, salt: str) -> tuple[str, Any]:
         """Return the first condition that holds (or "") and its value.
 
-        See `place_of` for `salt`.
+        See `visitor_position` for `salt`.
         """
         taken: dict[str, float] = {}
         for text, condition, value in self.rules:
@@ -434,7 +434,7 @@ class Conditional:
             if share is None or (share >= ALL and not basis):
                 return text, value
             taken[basis] = taken.get(basis, 0.0) + share
-            if condition.place_of(visitor, salt) < taken[basis]:
+            if condition.visitor_position(visitor, salt) < taken[basis]:
                 return text, value
         return "", self.value
 

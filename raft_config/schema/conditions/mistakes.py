@@ -32,7 +32,7 @@ _PATTERN: Final = rf"{_REGEX}|\*|^%.|^(like|matching|regex|between) |{_ADDRESS_R
 _RANGE: Final = r"(?:between |from )(\S+?) ?(?:-|\.\.| to ) ?(\S+)|(\d+) ?(?:\.\.| to ) ?(\d+)"
 
 
-def meant_by(clause: Clause, operand: str) -> str:
+def guess_intended_condition(clause: Clause, operand: str) -> str:
     """Return the condition that was probably meant, or "" if the operand looks like a value."""
     if operand.isdecimal():  # fast path: long lists are mostly ids
         return ""

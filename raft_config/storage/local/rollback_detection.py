@@ -67,16 +67,16 @@ class RollbackDetector:
 
     def saves(self, incarnation: str) -> int:
         """How many durable saves this incarnation is known to have made."""
-        return saves_in(self._words_of(incarnation)[SAVES], incarnation)
+        return saves_in(self._shared_counters(incarnation)[SAVES], incarnation)
 
     def was_alone(self, incarnation: str) -> bool:
         """Whether the node was the only member of its cluster at its last durable save."""
-        words = self._words_of(incarnation)
+        words = self._shared_counters(incarnation)
         return 0 < saves_in(words[SAVES], incarnation) <= saves_in(words[SAVES_ALONE], incarnation)
 
     def record(self, incarnation: str, saves: int, *, is_alone: bool = False) -> None:
         """Write the count after a commit. If two processes do so at once, the lower may remain."""
-        words = self._words_of(incarnation)
+        words = self._shared_counters(incarnation)
         if saves <= saves_in(words[SAVES], incarnation):
             return
         # One write of eight bytes, so that the tag and the count always belong together.
@@ -85,7 +85,7 @@ class RollbackDetector:
             words[SAVES_ALONE] = word
         words[SAVES] = word
 
-    def _words_of(self, incarnation: str) -> memoryview | list[int]:
+    def _shared_counters(self, incarnation: str) -> memoryview | list[int]:
         file = self._file
         if (file.pid, file.incarnation) != (os.getpid(), incarnation):
             path = self._path_of(incarnation)

@@ -201,7 +201,7 @@ class Vendor:
         return None
 
     @classmethod
-    def fault_of(cls, error: DatabaseFailure) -> WriteFault:
+    def classify_fault(cls, error: DatabaseFailure) -> WriteFault:
         return cls.faults.get(cls.code_of(error), WriteFault.AWAY)
 
     @classmethod

@@ -137,7 +137,7 @@ class SQLite(Vendor):
                 try:
                     self.execute("BEGIN EXCLUSIVE")
                 except OperationalError as error:  # noqa: PERF203 - it sleeps anyway
-                    if self.fault_of(error) is not WriteFault.LOCKED:
+                    if self.classify_fault(error) is not WriteFault.LOCKED:
                         raise
                     time.sleep(GAP_SECONDS / 50)
                 else:
@@ -195,7 +195,7 @@ class SQLite(Vendor):
             self.connection.check_constraints(sorted(tables))
 
     @classmethod
-    def fault_of(cls, error: DatabaseFailure) -> WriteFault:
+    def classify_fault(cls, error: DatabaseFailure) -> WriteFault:
         for text, fault in cls.faults.items():
             if text in str(error):
                 return fault
