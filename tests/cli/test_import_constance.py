@@ -6,6 +6,8 @@ import json
 
 import pytest
 
+from ..support.project import Project
+
 MEMORY = "constance.backends.memory.MemoryBackend"
 
 
@@ -190,3 +192,35 @@ def test_fields_are_taken_after_constance_has_put_classes_into_them_as_well(proj
         backend=MEMORY,
     )
     assert moved.out.splitlines()[0] == "FEEDBACK: yes -> no"
+
+
+SELECTED_FLAGS = """
+INSTALLED_APPS += ["constance"]
+CONSTANCE_BACKEND = "constance.backends.database.DatabaseBackend"
+CONSTANCE_ADDITIONAL_FIELDS = {
+    "select": ["django.forms.ChoiceField", {"choices": [(True, "Yes"), (False, "No")]}],
+}
+CONSTANCE_CONFIG = {
+    "CLOSED": (False, "A flag in a select", "select"),
+    "OPEN": (True, "Likewise", "select"),
+    "WORD": ("False", "Always was a string", "select"),
+}
+RAFT_CONFIG = {"SETTINGS": dict(CONSTANCE_CONFIG), "FIELDS": CONSTANCE_ADDITIONAL_FIELDS}
+"""
+
+
+@pytest.mark.long
+def test_flag_that_becomes_a_string_is_named_and_the_advice_keeps_it_a_flag(tmp_path):
+    site = Project(tmp_path)
+    site.configure(SELECTED_FLAGS)
+    site.run("django", "migrate")
+    site.run("django", "shell", "-c", "from constance import config; config.OPEN = 'False'")
+
+    notes = json.loads(site.run("django", "import_constance", "--dry-run", "--json"))["notes"]
+    assert [note.split()[0] for note in notes if "is a string here" in note] == ["CLOSED", "OPEN"]
+
+    without_field = 'RAFT_CONFIG["SETTINGS"] |= {"CLOSED": (False, ""), "OPEN": (True, "")}'
+    site.configure(SELECTED_FLAGS + without_field)
+    assert "is a string here" not in site.run("django", "import_constance")
+    read = "from raft_config import config; print([config.CLOSED, config.OPEN])"
+    assert site.run("django", "shell", "-v0", "-c", read).strip() == "[False, False]"

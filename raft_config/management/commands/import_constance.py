@@ -68,7 +68,20 @@ class Command(TerminalCommand):
                 stored[name] = ""
             note = _("%(name)s stays a path. To upload files here, declare it as %(declaration)s")
             notes.append(note % {"name": name, "declaration": line})
+        notes += _notes_on_former_flags(constance)
         return copy_values(terminal, options, stored, app="constance", notes=notes)
+
+
+def _notes_on_former_flags(constance: ModuleType) -> list[str]:
+    """Name each flag that its form field, such as a ChoiceField, turns into a string here."""
+    note = _('%s is a string here, and "False" counts as true. Declare it without its form field.')
+    return [
+        note % name
+        for name, setting in declared().items()
+        if name in constance.CONFIG
+        and setting.default in ("True", "False")
+        and isinstance(constance.CONFIG[name][0], bool)
+    ]
 
 
 def _uploads(constance: ModuleType) -> dict[str, str]:
