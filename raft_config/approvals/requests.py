@@ -285,7 +285,7 @@ def _require_open(number: int, request: ChangeRequest | None) -> ChangeRequest:
 
 
 def _require_allowed(user: object, request: ChangeRequest, status: str) -> object:
-    """Raise ApprovalRefusedError unless `user` may answer with `status`. Return whom to record."""
+    """Return the user to record. Raises ApprovalRefusedError if `user` may not give this answer."""
     facts = {"number": request.number, "user": username_of(user), "author": request.note.user}
     if status == RequestStatus.WITHDRAWN:
         if is_author(user, request):

@@ -158,8 +158,8 @@ def clean_together(
     for case in ({}, *new_cases):
         _check_together(checks, {**after, **case})
     # Pairs of an existing value that some visitors get, and a new case to combine it with.
-    others: list[tuple[dict[str, Any], dict[str, Any]]] = []
-    others += [(case, {}) for case in _distinct_cases(present)]
+    no_case: dict[str, Any] = {}
+    others = [(case, no_case) for case in _distinct_cases(present)]
     for name, value in rolled_out().items():
         others += [({name: value}, case) for case in new_cases]
     for other, case in others:

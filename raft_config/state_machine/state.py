@@ -50,8 +50,10 @@ MUTED = f"{BOOKMARKS}*"
 """While this name is set, no notifications are sent: the settings came from another database."""
 
 MUTED_AS_COPY = "true"
+"""The value of MUTED that mutes every site."""
+
 MUTED_UNLESS_MOVED = '"unless moved"'
-"""The values of MUTED. The second exempts a site that has only moved, and has notified before."""
+"""The value of MUTED that exempts a site that has only moved, and has notified before."""
 
 Key = TypeVar("Key")
 Content = TypeVar("Content")

@@ -52,7 +52,7 @@ class Present:
 
     def __init__(self, stored: Mapping[str, Value] | None = None) -> None:
         if stored is None:
-            _version, stored = stored_settings(records.database())
+            _identity, stored = stored_settings(records.database())
         self.values = {**stored, **resolve(stored)}
         """The stored values. Renamed settings are also listed under their current names."""
         rows = records.load_schedule(stored)
