@@ -216,7 +216,10 @@ def _handle_in_time(
         with translation.override(language), tracing.answering(kind, node.node_id, headers):
             return handle(node, caller, body)
 
-    return node.time_limits.run(kind, answer, _time_limit_of(kind))
+    seconds = _time_limit_of(kind)
+    if kind in ROUTINE_KINDS:
+        return node.time_limits.run_in_turn(kind, answer, seconds)
+    return node.time_limits.run(kind, answer, seconds)
 
 
 def _time_limit_of(kind: str) -> float:

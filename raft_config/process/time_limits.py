@@ -39,6 +39,9 @@ BRIEF_SECONDS: Final = 0.05
 
 MAX_OVERDUE: Final = 3
 
+MAX_AT_ONCE: Final = 3
+"""For `run_in_turn`. Not below MAX_OVERDUE, or callers would wait twice for a hanging database."""
+
 LASTING_SECONDS: Final = 3.0
 """A call that is overdue by this much counts as hung. Until then, the machine may only be busy."""
 
@@ -95,6 +98,7 @@ class TimeLimits:
         self._lock = threading.Lock()
         """Guards everything below."""
         self._overdue: dict[str, OverdueCalls] = {}
+        self._turns: dict[str, threading.Semaphore] = {}
         self._idle: list[Inbox] = []
         """The inboxes of idle threads. The last one gets the next call, so spare threads end."""
 
@@ -122,6 +126,21 @@ class TimeLimits:
         with self._lock:
             overdue.add(call)
             raise overdue.error()
+
+    def run_in_turn(self, kind: str, work: Callable[[], Result], seconds: float) -> Result:
+        """Like `run`, but first wait until fewer than MAX_AT_ONCE callers of this kind are served.
+
+        Heartbeats pile up while a web server starts or pauses, and then arrive together. Each
+        would otherwise open a connection, outside the site's pool.
+        """
+        with self._lock:
+            turns = self._turns.setdefault(kind, threading.Semaphore(MAX_AT_ONCE))
+        if not turns.acquire(timeout=seconds):
+            raise OverdueError(is_lasting=False)
+        try:
+            return self.run(kind, work, seconds)
+        finally:
+            turns.release()
 
     # -- in a thread `raft-answer`
 

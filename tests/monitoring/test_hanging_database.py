@@ -4,6 +4,8 @@ import json
 import logging
 import sys
 import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from hashlib import sha256
 
@@ -140,6 +142,22 @@ def test_only_the_first_message_waits_and_only_a_few_hang(node, hanging, monkeyp
         assert {post(node, "raft", body).status_code for _ in range(10)} == {503}
         assert len(answering_threads()) == time_limits.MAX_OVERDUE
     eventually(lambda: post(node, "raft", body).status_code == 200)
+
+
+def test_heartbeats_that_have_piled_up_share_a_few_threads(node, monkeypatch):
+    """Each thread has a connection, which no pool limits."""
+    reply = node.receive(from_peer(node, append(1)))
+
+    def receive_slowly(_envelope):
+        time.sleep(0.1)
+        return reply
+
+    monkeypatch.setattr(node, "receive", receive_slowly)
+    body = heartbeat(node)
+    with ThreadPoolExecutor(12) as workers:
+        responses = workers.map(lambda _: post(node, "raft", body), range(12))
+        assert [response.status_code for response in responses] == [200] * 12
+    assert len(answering_threads()) <= 3
 
 
 def test_overdue_message_still_takes_effect(node, hanging):
