@@ -137,12 +137,15 @@ class StandbyDriver:
 
         It opens a connection only if it drives, and keeps it for about RENEW_SECONDS at most.
         """
+        refresher = refresher_of(node.config)
+        refresher.load_changes()
         if seconds := self._time_left_to_driver(node):
             return seconds
         renew_at = time.monotonic() + RENEW_SECONDS
         with own_connections(node.config.database):
             while True:
                 seconds = self.drive_if_overdue(node)
+                refresher.load_changes()
                 if seconds:
                     break
                 if time.monotonic() > renew_at or has_failed(connections[node.config.database]):

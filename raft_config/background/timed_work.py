@@ -91,6 +91,7 @@ class TimedWork:
         poll_result = refresher.poll_result()
         if refresher.problem is not None:
             return
+        refresher.load_changes()
         version = refresher.file.version()
         if config.notify and version:  # not before `migrate`
             send_notifications(self._delay_seconds)

@@ -115,6 +115,16 @@ class Refresher:
             self._refresh(with_values=False, waits=waits)
         return self._loader.poll_result
 
+    def load_changes(self) -> None:
+        """Start to load the values if they have changed since this process read them.
+
+        Otherwise an idle process would fall back to those of its last read when the database
+        fails, and a flag that was switched off long ago would be on again.
+        """
+        is_outdated = self._loader.stored is not None and not self._loader.has_latest
+        if is_outdated and self.problem is None:
+            self._refresh(with_values=True, waits=False)
+
     def token(self) -> int:
         """A number that changes whenever any process of the node applies an entry."""
         if not self._is_current(with_values=False):

@@ -8,18 +8,21 @@ import pytest
 from django.core.handlers.wsgi import WSGIHandler
 from django.db import DatabaseError, OperationalError
 
+from raft_config import config
 from raft_config.background.driver import LEADERLESS_SECONDS, StandbyDriver, drive
 from raft_config.cluster import prepare_to_stop, resume
 from raft_config.cluster.operate import leadership
 from raft_config.cluster.report import status
 from raft_config.core.events import Drain
 from raft_config.exceptions import RolledBackError
+from raft_config.schema import Setting
 from raft_config.storage.journal_tables import Measurements
 from raft_config.storage.local.version_file import version_file_of
 
 from ..cluster.conftest import let_take_over
 from ..storage.write_faults import read_only
 from ..support.peers import append, elect, eventually, from_peer
+from ..support.single_node import failing_reads, store
 
 
 @pytest.fixture
@@ -55,6 +58,19 @@ def test_standby_does_nothing_while_the_driver_works(leader, standby, monkeypatc
     leader.tick()
     monkeypatch.setattr(leader, "tick", lambda: pytest.fail("It drives the node."))
     assert 0 < standby.drive_if_overdue(leader) < 1
+
+
+def test_idle_process_has_the_latest_values_when_the_database_fails(
+    leader, standby, settings, monkeypatch
+):
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"LIMIT": Setting(10)}}
+    monkeypatch.setattr(standby, "_time_left_to_driver", lambda _node: 1.0)
+    store(LIMIT=20)
+    assert config.LIMIT == 20
+    store(LIMIT=30)
+    standby._drive_while_needed(leader)
+    with failing_reads():
+        assert config.LIMIT == 30
 
 
 @pytest.mark.slow

@@ -16,7 +16,7 @@ from raft_config.schema import Setting
 from raft_config.schema.strict_json import salt_in
 
 from ..support.peers import SECRETS, URLS, eventually
-from ..support.single_node import let_a_second_pass
+from ..support.single_node import failing_reads, let_a_second_pass, store
 
 pytestmark = pytest.mark.django_db(transaction=True)
 
@@ -50,10 +50,20 @@ def test_scheduled_change_is_made_once_without_a_driver(web_processes):
 
 def test_one_query_finds_out_that_nothing_is_due(django_assert_num_queries):
     config.set("LIMIT", 50, apply_at=after(3600))
+    assert config.LIMIT == 10  # so no change is left to load
     let_a_second_pass()
     with django_assert_num_queries(int(connection.vendor == "sqlite")):  # else on its own one
         TimedWork().do_what_is_due()
     assert 3000 < refresher_of(get_config()).poll_result().work_at - time.time() <= 3600
+
+
+def test_idle_process_has_the_latest_values_when_the_database_fails():
+    config.set("LIMIT", 20)
+    assert config.LIMIT == 20
+    store(LIMIT=30)
+    TimedWork().do_what_is_due()
+    with failing_reads():
+        assert config.LIMIT == 30
 
 
 def test_new_release_corrects_what_is_stored_without_a_write(settings):

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import math
+from contextlib import contextmanager
+from unittest.mock import patch
 
-from django.db import connection
+from django.db import OperationalError, connection
 
 from raft_config.conf import get_config
 from raft_config.models import NODE_ROW, Node, StoredValue
@@ -43,6 +45,16 @@ def stop_periodic_check():
 def let_a_second_pass():
     """The next read looks at the row."""
     refresher_of(get_config()).expire()
+
+
+@contextmanager
+def failing_reads():
+    """The values cannot be loaded within the block, which begins after any load that is running."""
+    refresher = refresher_of(get_config())
+    if refresher._attempt is not None:
+        assert refresher._attempt.done.wait(30)
+    with patch("raft_config.storage.queries.stored_settings", side_effect=OperationalError):
+        yield
 
 
 def shorten_history(monkeypatch, changes):
