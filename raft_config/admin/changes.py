@@ -249,10 +249,14 @@ def request_rows(
             names = [name for name in names if name in only]
         if not names:
             continue
+        note = request.answer or request.note
+        if note.origin == Origin.EXPIRY:
+            # The request ran out of time. EXPIRY would be shown as the end of a temporary value.
+            note = replace(note, origin=Origin.SCHEDULE)
         yield RequestRow(
             kind="request",
             index=index,
-            author=author_of(request.answer or request.note),
+            author=author_of(note),
             steps=[
                 step_of(name, None, request.texts[name]) for name in names if name in request.texts
             ],

@@ -3,15 +3,19 @@
 from __future__ import annotations
 
 import re
+import time
 
 import pytest
+import time_machine
 from django.contrib.auth.models import Permission
 from django.core.files.base import ContentFile
 from django.db import connection
 from django.test.utils import CaptureQueriesContext
 
 from raft_config import approvals, config, history, rollouts
+from raft_config.node.node import get_node
 from raft_config.schema import Setting
+from raft_config.writing import gate
 
 from ..admin.conftest import EDIT, HISTORY, LIST, Browser, markup_of, text_of
 from ..api.conftest import Api
@@ -105,13 +109,25 @@ def test_one_editor_requests_and_another_approves(ada, bob):
     assert "waiting for you" not in approver.text(LIST)
 
 
+def test_expired_request_is_not_shown_as_the_end_of_a_temporary_change(bob):
+    ask(PRICE=12)
+    with time_machine.travel(time.time() + gate.REQUEST_SECONDS + 1):
+        get_node().propose_due_changes(get_node().state)
+        page = Browser(bob).text(HISTORY)
+    _filters, rows = page.split("Who and when")
+    assert "has expired" in rows
+    assert "end of a temporary change" not in rows
+
+
 def test_pages_show_files_and_why_a_request_is_out_of_date_but_nothing_hidden(bob):
     number = ask(TERMS=ContentFile(b"Pay first.", "terms.txt"), LIMIT=6)
     page, approver = f"{REQUESTS}{number}/", Browser(bob)
     (link,) = re.findall(r'href="([^"]*terms.txt)"', markup_of(approver.get(page)))
     assert approver.get(link).getvalue() == b"Pay first."
+    assert "as soon as it is approved" in approver.text(page)
     config.set("LIMIT", 7, user="cleo")
     assert "Out of date: LIMIT was changed by cleo since." in approver.text(REQUESTS)
+    assert "as soon as it is approved" not in approver.text(page)
     assert 'value="approved"' not in markup_of(approver.get(page))
     assert "waiting for you" not in approver.text(LIST)
 
