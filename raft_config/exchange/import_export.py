@@ -237,7 +237,8 @@ def _read_values(
                 problems[name] = _describe_error(error, setting, entry.line)
             continue
         values[name] = latest().without_conditions(name, value)
-        if _is_stored(name, setting, value, states[name].value_text):
+        text = states[name].value_text
+        if _is_stored(name, setting, value, text) or _is_copy_of(entry, text):
             already_stored.append(name)
             del values[name]
     if problems:
@@ -267,6 +268,15 @@ def _is_stored(name: str, setting: Setting, value: Any, text: str | None) -> boo
         return repr(present) == repr(value) and getattr(value, "salt", "") in ("", salt)
     except SchemaError:
         return False
+
+
+def _is_copy_of(entry: GivenValue, text: str | None) -> bool:
+    """Whether the file has exactly the stored form, which cleaning may alter, as "" to None."""
+    if text is None or not entry.is_stored_form:
+        return False
+    given = sorted_keys(entry.value, levels=1)
+    stored = sorted_keys(json.loads(text), levels=1)
+    return repr(given) == repr(stored)
 
 
 def _check_together(plan: ChangePlan) -> None:

@@ -175,6 +175,15 @@ def redeclare(settings, **declared):
     settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {**SETTINGS, **declared}}
 
 
+@pytest.mark.parametrize("kind", ["email", "URL"])
+def test_own_export_changes_nothing_although_input_would_be_stored_differently(settings, kind):
+    propose({"SITE_NAME": ""})  # as 0.3.0 stored an emptied address
+    redeclare(settings, SITE_NAME=Setting(None, type=kind))
+    exported = import_export.from_text(import_export.to_text(import_export.export()))
+    assert import_export.plan_import(exported).unchanged == ("SITE_NAME",)
+    assert import_export.plan_import({"SITE_NAME": ""}).values == {"SITE_NAME": None}
+
+
 def test_former_name_is_exported_and_imported_as_the_present_one(settings):
     propose({"MAX_ITEMS": 30})
     settings.RAFT_CONFIG = {
