@@ -389,7 +389,7 @@ def test_process_whose_polls_fail_is_in_doubt(node, monkeypatch):
 
 
 def test_process_that_lacks_what_its_node_has_is_not_put_into_service(node, monkeypatch):
-    monkeypatch.setattr("raft_config.live.freshness.shows", lambda _index: False)
+    monkeypatch.setattr("raft_config.live.freshness.reads_reflect", lambda _index: False)
     assert answer() == ("current",)  # but one that is in service stays so
     monkeypatch.setattr("raft_config.live.freshness._last", {})
     assert answer() == ("behind", "catching up")
