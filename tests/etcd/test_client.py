@@ -183,3 +183,22 @@ def test_state_of_an_etcd_that_tells_it_only_to_root_is_left_out(client):
         assert calling.status(server.url) == {}
         with pytest.raises(PeerRejectedError, match="what its user may do there"):
             calling.request("kv/txn", {})
+
+
+def test_page_has_its_own_tail_although_another_thread_remembers_an_older_one(client):
+    """With the older one, a node would conclude that etcd has lost entries."""
+
+    class OvertakenLog(EtcdLog):
+        _tail = property(lambda _log: 3, lambda _log, _tail: None)
+
+    values = [
+        b'{"generation": "g", "term": 1, "format": 1}',
+        b"7",
+        b'{"index": 1, "size_bytes": 0, "digest": ""}',
+        b"g",
+    ]
+    ranges = [{"kvs": [{"key": encoded(b"key"), "value": encoded(value)}]} for value in values]
+    no_entries = {}
+    responses = [{"response_range": pairs} for pairs in (*ranges, no_entries)]
+    with serving(plain(200, json.dumps({**ANSWER, "responses": responses}).encode())) as server:
+        assert OvertakenLog(client(server.url), "/p").read(8).tail == 7

@@ -109,7 +109,8 @@ class EtcdLog:
         identity = _decode_identity(life[0][1])  # first, because another format may have other keys
         if not (tail and snapshot and generation):
             raise self._damaged_log_error()
-        self._tail = int(tail[0][1])
+        last_index = int(tail[0][1])
+        self._tail = last_index  # another thread may replace it at any moment
         numbered = [(int(key[-20:]), command) for key, command in stored]
         first_index = numbered[0][0] if numbered else 0
         consecutive = []
@@ -118,7 +119,7 @@ class EtcdLog:
                 consecutive.append((index, command))
         return LogPage(
             identity=identity,
-            tail=self._tail,
+            tail=last_index,
             snapshot=EtcdSnapshot(**json.loads(snapshot[0][1])),
             entries=tuple(consecutive),
             has_ended=generation[0][1] == MOVED,
