@@ -25,7 +25,7 @@ from .forms.why_and_when import Period
 from .problems import OUTCOME_UNKNOWN, PageProblem, not_stored
 from .times import with_zone
 
-_DATABASE_FAILED: Final = _("The database has failed. The server's log has the error.")
+_DATABASE_FAILED: Final = _("A database error occurred. See the server's log for details.")
 
 NOT_STORED: Final = not_stored(
     _DATABASE_FAILED,

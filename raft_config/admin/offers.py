@@ -97,8 +97,8 @@ def offers_for(preview: ChangePreview) -> list[Offer]:
     schedule_ids = [row.schedule_id for row in rows if row.values.keys() <= set(plan.names)]
     if schedule_ids:
         label = ngettext(
-            "Save, and replace the other plan",
-            "Save, and replace the other plans",
+            "Save, and replace the other scheduled change",
+            "Save, and replace the other scheduled changes",
             len(schedule_ids),
         )
         offers.append(Offer(f"replace {schedule_ids}", label, Replacement.of(plan, schedule_ids)))

@@ -138,7 +138,7 @@ class PlanReview(SavingView):
         for name in plan.from_environment:
             self.left_out[name] = _("An environment variable of this node sets it.")
         for name, value in plan.unreadable.items():
-            self.left_out[name] = _("What was stored then %s.") % localized_message(value.problem)
+            self.left_out[name] = _("The earlier value %s.") % localized_message(value.problem)
         for name in plan.unknown:
             self.left_out[name] = _("There is no such setting.")
         self.plan = plan.only({*plan.names} - plan.unreadable.keys())

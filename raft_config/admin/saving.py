@@ -209,7 +209,7 @@ class SavingView:
             text = _("Saved: %s.")
             url = self.undo_url(outcome)
         elif outcome.planned and outcome.planned.replaced:
-            text = _("Scheduled in place of the earlier plan: %s.")
+            text = _("Scheduled in place of the earlier change: %s.")
             url = self.undo_url(outcome)
         else:
             text = _("Scheduled: %s.")

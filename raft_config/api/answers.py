@@ -338,7 +338,9 @@ class RolloutSerializer(Serializer):
         child=s.IntegerField(), help_text="The steps that ended with too few requests to judge."
     )
     due_at = s.DateTimeField(allow_null=True, help_text="When the time of the step is over.")
-    waiting_for = s.CharField(allow_blank=True, help_text="Why it stands although it is due.")
+    waiting_for = s.CharField(
+        allow_blank=True, help_text="Why the next step has not started although it is due."
+    )
     guard = s.BooleanField()
     verdict = s.CharField(
         help_text="Of the guard: " + ", ".join(f"`{outcome}`" for outcome in GuardOutcome)

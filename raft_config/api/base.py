@@ -191,7 +191,7 @@ def problem_response(error: Exception, request: HttpRequest | Request) -> Respon
     elif problem is None or problem.code == "database":
         logger.error("%s %r could not be answered", request.method, request.path, exc_info=error)
     if problem is None:
-        detail = _("Something is wrong on this node; its log says what.")
+        detail = _("Internal error. See the log of this node.")
         problem = Problem(HTTPStatus.INTERNAL_SERVER_ERROR, "internal", detail)
     response = Response(
         problem.body(),

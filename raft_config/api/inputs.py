@@ -18,7 +18,7 @@ from .fields import MAX_INDEX, Flag, Index, Instant, Number, StrictSerializer, T
 MAX_PAGE: Final = 500
 MAX_TIMEOUT_SECONDS: Final = 60
 
-EXPECTED: Final = "The index that last set it, 0 for none: else 409."
+EXPECTED: Final = "The index that last set it, or 0. A mismatch returns 409."
 DRY_RUN: Final = "Show what would change; change nothing."
 
 
@@ -95,7 +95,7 @@ class VisitorQuery(ReadQuery):
 class CommentSerializer(StrictSerializer):
     comment = Text("Why, for the history.", max_length=MAX_COMMENT_CHARACTERS)
     request_id = Text(
-        "The same for each retry: it has one effect.",
+        "Repeat it in retries, so that the change is applied once.",
         allow_blank=False,
         max_length=MAX_NAME_CHARACTERS,
     )
@@ -148,7 +148,9 @@ class UpdateSerializer(RequestScheduleSerializer):
     )
     reset = s.ListField(child=Text(), required=False, help_text="The names to reset.")
     expected = s.DictField(
-        child=Index(), required=False, help_text="The index that last set each, by name: else 409."
+        child=Index(),
+        required=False,
+        help_text="The index that last set each name. A mismatch returns 409.",
     )
 
 
@@ -200,7 +202,10 @@ class StepSerializer(StrictSerializer):
 class StartRolloutSerializer(RequestNoteSerializer):
     value = s.JSONField(allow_null=True, help_text="The new value.")
     steps = StepSerializer(many=True, help_text="Who gets it next, and for how long.")
-    guard = Flag(required=False, help_text="False: count nothing, and never take it back.")
+    guard = Flag(
+        required=False,
+        help_text="False: do not count requests, and never take the value back automatically.",
+    )
     min_requests = Index(required=False, help_text="With each value, in every step with a share.")
     expected = Index(required=False, help_text=EXPECTED)
 

@@ -63,7 +63,7 @@ class Problem(drf.APIException):
 def invalid(errors: Mapping[str, Any]) -> Problem:
     """Return Problem 400 with all errors, by the name of the setting or of the field."""
     texts = {name: _flatten(messages) for name, messages in errors.items()}
-    detail = _("Nothing was changed: correct what `errors` names.")
+    detail = _("Nothing was changed. Correct the fields in `errors`.")
     return Problem(HTTPStatus.BAD_REQUEST, "invalid", detail, errors=texts)
 
 

@@ -161,7 +161,7 @@ def effect_in_words(
             text = _("Switches %s off.") if off else _("Resumes %s.")
             parts.append(text % label_of(name))
     if command.replaces:
-        parts.append(_("Replaces an earlier plan."))
+        parts.append(_("Replaces an earlier scheduled change."))
     if command.makes_schedule:
         wording = Wording(time=write_time)
         parts.append(requested_period_in_words(command.apply_at, command.expires_at, wording))

@@ -66,7 +66,7 @@ def supervise() -> None:
                 if not supervise_once(node, time.time(), known):
                     return
         except Exception as error:  # the thread has to outlive any failure
-            if _problems.begins("roll-outs are not looked after", type(error)):
+            if _problems.begins("roll-outs are not being checked", type(error)):
                 logger.exception("Roll-outs are not being checked; this will be retried")
         else:
             _problems.note_success()

@@ -125,14 +125,14 @@ def check_sqlite_entry(config: RaftConfig) -> Iterator[CheckMessage]:
         yield Error(f"{entry} does not ask for journal_mode=WAL.", hint=hint, id="raft_config.E008")
     if pragmas.get("synchronous") in _OFF:
         problem = (
-            f"{entry} asks for synchronous=OFF: a power cut can take back votes and "
+            f"{entry} asks for synchronous=OFF: a power cut can lose votes and "
             "acknowledged changes."
         )
         hint = f"Choose NORMAL or FULL in OPTIONS init_command. {_USE_HELPER}"
         yield error_or_warning(config, 9, problem, hint)
     if is_member and sys.platform == "darwin" and pragmas.get("fullfsync", "0") in _OFF:
         yield Warning(
-            f"{entry} does not ask for fullfsync: on macOS a power cut can take back votes and "
+            f"{entry} does not ask for fullfsync: on macOS a power cut can lose votes and "
             "acknowledged changes.",
             hint=f"Add 'PRAGMA fullfsync=ON;' to OPTIONS init_command. {_USE_HELPER}",
             id="raft_config.W041",
@@ -164,7 +164,7 @@ def synchronous_commit_is_off(config: RaftConfig) -> CheckMessage:
     return error_or_warning(
         config,
         13,
-        f"{entry_name(config)} has synchronous_commit off: a crash of the server can take back "
+        f"{entry_name(config)} has synchronous_commit off: a crash of the server can lose "
         "votes and acknowledged changes.",
         "Leave it on for this alias (OPTIONS options, ALTER ROLE, ALTER DATABASE or "
         "postgresql.conf). raft_config turns it off itself for commits that may be lost.",

@@ -81,7 +81,7 @@ def check_postgresql(config: RaftConfig) -> Iterator[CheckMessage]:
     if off:
         problem = (
             f"The server of {entry_name(config)} runs with {' and '.join(off)} off: a power cut "
-            "can take back votes, or destroy the database."
+            "can lose votes, or destroy the database."
         )
         corrections = " and ".join(f"{name} = on" for name in off)
         hint = f"Set {corrections} in postgresql.conf, and reload."
@@ -109,7 +109,7 @@ def check_mysql(config: RaftConfig) -> Iterator[CheckMessage]:
     if off:
         values = " and ".join(f"{name} = {variables[name]}" for name in off)
         problem = (
-            f"The server of {entry} runs with {values}: a power cut can take back votes and "
+            f"The server of {entry} runs with {values}: a power cut can lose votes and "
             "acknowledged changes."
         )
         hint = f"Set {' and '.join(off)} to 1, with SET GLOBAL and in the server's configuration."
@@ -128,14 +128,14 @@ def check_mysql(config: RaftConfig) -> Iterator[CheckMessage]:
     charsets = {variables[f"character_set_{scope}"] for scope in scopes}
     if others := charsets - {"utf8mb4"}:
         yield Error(
-            f"{entry} talks to its server in {min(others)}, which lacks some characters.",
+            f"{entry} uses the character set {min(others)}, which lacks some characters.",
             hint=f"Remove charset, or SET NAMES, from its OPTIONS. {own_alias}",
             id="raft_config.E042",
         )
     isolation_levels = (variables.get("transaction_isolation"), variables.get("tx_isolation"))
     if "READ-UNCOMMITTED" in isolation_levels:
         yield Error(
-            f"{entry} reads what is not committed yet.",
+            f"{entry} uses the isolation level READ UNCOMMITTED.",
             hint=f"Remove isolation_level from its OPTIONS. {own_alias}",
             id="raft_config.E043",
         )
@@ -144,7 +144,7 @@ def check_mysql(config: RaftConfig) -> Iterator[CheckMessage]:
     needed = max(MIN_PACKET_BYTES, 5 * largest)
     allowed = variables["max_allowed_packet"]
     if int(allowed) < needed:
-        problem = f"The server of {entry} takes only {allowed} bytes at once."
+        problem = f"The server of {entry} has max_allowed_packet = {allowed}, which is too small."
         hint = f"Set max_allowed_packet to {needed} or more in the server's configuration."
         yield error_or_warning(config, 44, problem, hint)
 

@@ -218,7 +218,7 @@ def _check_variable(name: str, setting: schema.Setting) -> Iterator[CheckMessage
     try:
         setting.environment_value()
     except ValidationError as error:
-        hint = "Correct the variable, or remove it: then what the cluster stores is in force."
+        hint = "Correct the variable, or remove it: then the stored value is used."
         for problem in error.messages:
             text = f"The environment variable {setting.env} is not valid for the setting {name}: "
             yield Error(text + problem, hint=hint, id="raft_config.E024")

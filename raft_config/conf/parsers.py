@@ -58,7 +58,7 @@ def did_you_mean(name: str, known: Mapping[str, object] | tuple[str, ...]) -> st
     if hint := close_match(name, known, similarity=0.6):
         return hint
     if not known:
-        return "None is known yet."
+        return "There are no names to choose from."
     if len(known) > MAX_LISTED:
         return f"None of the {len(known)} known names is similar."
     return f"Choose from: {', '.join(sorted(known))}."

@@ -17,7 +17,7 @@ from ..live.setting_state import SettingState
 from ..schema import DecryptionError
 
 _SECRET: Final = noop(
-    "The file does not have these secrets: %(names)s. Set them on the other site, or use "
+    "The file does not include these secrets: %(names)s. Set them on the other site, or use "
     "`raft_config export --with-secrets`."
 )
 _UNREADABLE: Final = noop(
@@ -25,7 +25,7 @@ _UNREADABLE: Final = noop(
     "Correct them in the admin, and export again."
 )
 _ENVIRONMENT: Final = noop(
-    "The file does not have the values that these settings get from environment variables: "
+    "The file does not include the values that these settings get from environment variables: "
     "%(names)s. Set the variables on the other site too."
 )
 _DEFAULT: Final = noop(
@@ -41,8 +41,8 @@ _ROLLOUT: Final = noop(
     "step and has no guard, so start the roll-out on the other site instead."
 )
 _SCHEDULED: Final = noop(
-    "The file does not have the scheduled changes of these settings: %(names)s. Schedule them on "
-    "the other site too."
+    "The file does not include the scheduled changes of these settings: %(names)s. Schedule them "
+    "on the other site too."
 )
 
 

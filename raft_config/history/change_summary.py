@@ -271,7 +271,7 @@ class _Summarizer:
         if kept != [rule for rule in old.rules if rule not in removed]:
             yield _Clause(_("rules reordered"))
         if old.salt and new.salt and old.salt != new.salt:
-            yield _Clause(_("other visitors are in the shares"))
+            yield _Clause(_("visitors reassigned to the shares"))
 
     def _describe_list_edit(self, old: Condition, new: Condition) -> list[_Clause]:
         """Describe the items added to or removed from a rule's long list; [] for any other edit."""

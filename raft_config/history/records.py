@@ -211,7 +211,7 @@ def plans(
     after_index: int | None = None,
     before_index: int | None = None,
 ) -> Iterator[Plan]:
-    """What was planned and cancelled, newest first, with only the values of `names`."""
+    """What was scheduled and cancelled, newest first, with only the values of `names`."""
     rows = PlanRecord.objects.using(database()).filter(index__gt=after_index or 0)
     if before_index is not None:
         rows = rows.filter(index__lt=before_index)

@@ -208,7 +208,7 @@ def gaps_in_words(requested: Span, gaps: Sequence[Span], wording: Wording) -> st
         text = _("The value %(value)s of %(name)s was to last until %(end)s, but ends now.")
         facts |= wording.period(None, requested.until)
     elif lost_from == requested.start:
-        text = _("The value %(value)s of %(name)s, planned for %(start)s, never takes effect.")
+        text = _("The value %(value)s of %(name)s, scheduled for %(start)s, never takes effect.")
         facts |= wording.period(requested.start, None)
     else:
         text = _("The value %(value)s of %(name)s was to last until %(end)s, but ends %(start)s.")
@@ -219,11 +219,11 @@ def gaps_in_words(requested: Span, gaps: Sequence[Span], wording: Wording) -> st
 def requested_period_in_words(start: float | None, end: float | None, wording: Wording) -> str:
     """Describe a change's requested period, without promising that its value stays in force."""
     if not end:
-        text = _("Planned from %(start)s.")
+        text = _("Scheduled from %(start)s.")
     elif start:
-        text = _("Planned from %(start)s until %(end)s.")
+        text = _("Scheduled from %(start)s until %(end)s.")
     else:
-        text = _("Planned until %(end)s.")
+        text = _("Scheduled until %(end)s.")
     return text % wording.period(start, end)
 
 

@@ -89,9 +89,7 @@ class Watcher:
             self._failures += 1
             refresher.expire()  # if the database has failed, the next poll detects it
             if self._failures == 2:  # noqa: PLR2004 - the first may be a connection that was cut
-                logger.exception(
-                    "Listeners of changed settings could not be called; this is tried again"
-                )
+                logger.exception("Could not call the listeners of changed settings; retrying")
         else:
             self._failures = 0
 

@@ -91,7 +91,7 @@ def explain_conditions(name: str, conditional: Conditional, visitor: Visitor) ->
         logger.exception("The conditions of %s cannot be explained", name)
         visitor.has_failed = True
     if visitor.has_failed:
-        failure = _("the conditions cannot be decided; the log of this node says why")
+        failure = _("the conditions cannot be evaluated; the log of this node says why")
         failed = (
             Verdict(text, decides=False, reason=failure) for text, _value in conditional.cases
         )

@@ -75,7 +75,7 @@ def evaluate(config: Reader, name: str, visitor: Visitor) -> Evaluation:
     visitor.has_failed = False
     condition, value = visitor.decide(name, conditional)
     if visitor.has_failed:
-        problem = f"The conditions of {name} cannot be decided; the log of this node says why."
+        problem = f"The conditions of {name} cannot be evaluated; the log of this node says why."
         return Evaluation(error_code="GENERAL", error=problem)
     if not condition:
         return Evaluation(own(value), "DEFAULT")

@@ -146,7 +146,7 @@ class Visitor:
             return conditional.case_for(self, conditional.salt or salt or declared_salt(name))
         except Exception:
             # A page shows the value for everybody rather than an error.
-            logger.exception("The conditions of %s cannot be decided for this visitor", name)
+            logger.exception("The conditions of %s cannot be evaluated for this visitor", name)
             self.has_failed = True
             return "", conditional.value
         finally:
@@ -480,7 +480,7 @@ def _log_unavailable(name: str, attributes: frozenset[str]) -> None:
     listed = ", ".join(sorted(attributes))
     if listed and _logged.begins(f"{name} {listed}"):
         logger.warning(
-            "The conditions of %s need %s, which could not be asked without a request. Give "
+            "The conditions of %s need %s, which cannot be determined without a request. Give "
             "config.context() these attributes, or a user object for those of a user.",
             name,
             listed,

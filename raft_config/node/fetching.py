@@ -150,4 +150,6 @@ class Fetcher:
 def _require_append(envelope: Envelope, sender: str, recipient: str) -> None:
     is_append = isinstance(envelope.message, AppendEntries | InstallSnapshot)
     if not is_append or (envelope.sender, envelope.recipient) != (sender, recipient):
-        raise InvalidMessageError("This is not an append of the node that was asked.")
+        raise InvalidMessageError(
+            "The fetched message is not an append from that node to this one."
+        )

@@ -177,7 +177,7 @@ class Node(BaseNode):
             raise
         reply = next((effect for effect in effects if isinstance(effect, Reply)), None)
         if reply is None:
-            raise InvalidCommandError("This is the answer to a message, not a message to answer.")
+            raise InvalidCommandError("Expected a request, but received a response.")
         return reply.envelope
 
     def _step_unlocked(self, event: Event) -> list[Effect]:

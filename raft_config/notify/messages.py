@@ -65,7 +65,7 @@ TITLES: Final = {
     "setting.resumed": noop("Resumed: %s"),
     "rollout.advanced": noop("Roll-out: %s"),
     "rollout.taken_back": noop("Roll-out taken back: %s"),
-    "rollout.waiting": noop("Roll-out waits: %s"),
+    "rollout.waiting": noop("Roll-out is waiting: %s"),
     "request.open": noop("Approval requested: %s"),
     "request.approved": noop("Request approved: %s"),
     "request.declined": noop("Request declined: %s"),
@@ -152,7 +152,7 @@ class Message:
                 consequence_lines.append(shorten(consequence.text, 4 * width))
         lines += consequence_lines[:count]
         if self.is_edit:
-            lines.append(_("Replaces an earlier plan."))
+            lines.append(_("Replaces an earlier scheduled change."))
         request = self._request_data() or {}
         for label, fact in self._facts(request, count):
             if fact:
@@ -174,7 +174,7 @@ class Message:
         if request:
             yield _("Request: %s"), "{number}, {author}: {reason}".format_map(request)
             if request.get("keeps"):
-                yield _("Keeps for good: %s"), ", ".join(self.changes)
+                yield _("Makes permanent: %s"), ", ".join(self.changes)
             else:
                 yield _("Cancels scheduled change %s"), request["cancels"]
             yield _("To resume: %s"), labels_of(request["resumes"])

@@ -196,7 +196,9 @@ def _with_clean_default(setting: Setting, *, is_checked: bool) -> Setting:
             f"has env={setting.env!r}, which is not a valid name for an environment variable"
         )
     if setting.remove_after is not None and type(setting.remove_after) is not date:
-        raise SchemaError("must have a day as remove_after, such as date(2030, 1, 31)")
+        raise SchemaError(
+            "must have a date without a time as remove_after, such as date(2030, 1, 31)"
+        )
     if setting.remove_after and setting.permanent:
         raise SchemaError("is permanent, and has a remove_after")
     if setting.secret and setting.public:

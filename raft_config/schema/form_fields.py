@@ -47,7 +47,7 @@ _KINDS_OF_FIELDS: Final[tuple[tuple[type[forms.Field], str], ...]] = (
 )
 _NOT_STORABLE: Final = {
     forms.FileField: 'a file: use type="file" or type="image"',
-    forms.ModelChoiceField: "a row of the database, which other nodes lack; store its key",
+    forms.ModelChoiceField: "a row of the database, which other nodes do not have; store its key",
 }
 
 
@@ -228,7 +228,7 @@ def _make_field(factory: Factory) -> forms.Field:
     try:
         field = factory()
     except (AttributeError, TypeError, ValueError) as error:
-        raise SchemaError(f"has a form field that cannot be made: {error}") from error
+        raise SchemaError(f"has a form field that cannot be instantiated: {error}") from error
     if not isinstance(field, forms.Field):
         raise SchemaError(f"has a type that makes {field!r}, which is not a form field")
     return field

@@ -224,7 +224,7 @@ class Items:
                 with suppress(*_UNREADABLE):
                     return self._read(item)
             if name == "timedelta" and isinstance(item, int | float):
-                raise ValidationError(_('A number has no unit. Write a text like "90s" or "2h".'))
+                raise ValidationError(_('A duration needs a unit, such as "90s" or "2h".'))
             if not isinstance(item, (str, *kind.accepts)) or isinstance(item, kind.refuses):
                 problem = _("must be of type %(kind)s, not %(type)s")
                 facts = {"kind": name, "type": type(item).__name__}

@@ -32,7 +32,7 @@ def register_kind(name: str, kind: Kind, python_type: type | None = None) -> Non
         raise SchemaError(f"is the kind {name!r}, which already exists; choose another name")
     if python_type is not None and _types.get(python_type, name) != name:
         raise SchemaError(
-            f"has the type {python_type!r}, which {_types[python_type]!r} has already"
+            f"has the type {python_type!r}, which is already registered as {_types[python_type]!r}"
         )
     if kind.stored == ENCRYPTED or kind.stored not in kind.reads:
         raise SchemaError(f"is stored as {kind.stored!r}, and must be read from that")

@@ -125,17 +125,21 @@ def _check_update(command: Command) -> None:
 
 def _check_nesting(command: Command) -> None:
     if (type(command.nests), type(command.resumes)) != (bool, dict):
-        raise InvalidCommandError("The command's nesting must be true or false, and an object.")
+        raise InvalidCommandError(
+            "The command's `nests` must be true or false, and its `resumes` an object."
+        )
     _check_names((*command.resumes, *command.returns))
     _check_values([text for text, _id in command.returns.values() if text is not None])
     for _text, schedule_id in command.returns.values():
         if schedule_id != 0 or type(schedule_id) is not int:
             _check_index(schedule_id)
     if command.returns and (command.apply_at is not None or command.expires_at is None):
-        raise InvalidCommandError("Only a temporary value that begins now can say what returns.")
+        raise InvalidCommandError(
+            "Only a temporary value that starts now can name the value to restore."
+        )
     if command.resumes and command.makes_schedule:
         raise InvalidCommandError(
-            "A value that gets its earlier end again cannot have other times."
+            "A change that restores a temporary value cannot have its own start or end."
         )
 
 
@@ -253,7 +257,7 @@ def _check_texts(texts: Iterable[Any]) -> None:
 
 def _check_instant(instant: float) -> None:
     if not 0 <= instant < MAX_INSTANT:  # also rejects NaN
-        raise InvalidCommandError("The command's instants must be seconds since 1970.")
+        raise InvalidCommandError("The command's times must be seconds since 1970.")
 
 
 def _check_index(index: object) -> None:

@@ -227,7 +227,7 @@ class _Change:
         for span in self.trial.without.plans:
             if span.schedule_id in self.command.replaces:
                 facts = {"name": wording.name(span.state.name), "value": wording.quoted(span.state)}
-                text = _("Replaces the plan that gives %(name)s the value %(value)s.") % facts
+                text = _("Replaces the scheduled change of %(name)s to %(value)s.") % facts
                 period = requested_period_in_words(span.start, span.until, wording)
                 yield Consequence(ConsequenceKind.CANCELS, self.name, f"{text} {period}")
 
@@ -411,7 +411,9 @@ class _Change:
         more = len(clashes) - 1
         if more:
             others = ngettext(
-                "%d other plan loses time too.", "%d other plans lose time too.", more
+                "%d other scheduled value is shortened too.",
+                "%d other scheduled values are shortened too.",
+                more,
             )
             text += " " + others % more
         yield Consequence(ConsequenceKind.CUT_SHORT, self.name, text, clashes=clashes)
@@ -442,5 +444,7 @@ class _Change:
 
     def was_temporary(self) -> Iterator[Consequence]:
         if not self.before.has_value_of(self.after):
-            text = _("The last time that %(name)s had this value, it was temporary. Now it stays.")
+            text = _(
+                "The last time that %(name)s had this value, it was temporary. Now it is permanent."
+            )
             yield self._consequence(ConsequenceKind.WAS_TEMPORARY, text)

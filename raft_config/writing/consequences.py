@@ -172,7 +172,7 @@ def approval_warnings(names: Iterable[str], switch: Mapping[str, bool]) -> list[
 
 def cancellation_in_words(*, keeps: bool) -> str:
     if keeps:
-        return _("These temporary values are kept for good.")
+        return _("These temporary values become permanent.")
     return _("Cancels a scheduled change: it will not set these values.")
 
 

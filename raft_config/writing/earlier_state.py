@@ -137,7 +137,7 @@ def adapt_for_undo(earlier: Mapping[str, Timeline], effects: Effects, wording: W
             continue
         consequences.append(consequence)
     for name in not_restored:
-        text = _("This does not bring back all of the earlier plan, which was: %s")
+        text = _("This does not fully restore the earlier schedule, which was: %s")
         text %= timeline_in_words(earlier[name], wording)
         consequences.append(Consequence(ConsequenceKind.NOT_RESTORED, name, text))
     return Effects(effects.differences, consequences)

@@ -99,5 +99,5 @@ def _effects_to_log(plan: Writable | Replay) -> Effects:
         # Log only the type: the message may contain a secret. If the database is down, the write
         # itself reports that.
         level = logging.INFO if isinstance(error, DatabaseFailure) else logging.WARNING
-        logger.log(level, "What follows from a change is not known: %s", type(error).__name__)
+        logger.log(level, "Cannot compute the consequences of a change: %s", type(error).__name__)
     return Effects([], [])

@@ -121,7 +121,7 @@ def require_account(user: object) -> Any:
         return account
     raise ApprovalRefusedError(
         noop(
-            "A request needs people with a name, and this site has no active user %(user)r. Give "
+            "A request needs a user account, and this site has no active user %(user)r. Give "
             "your user name: --user on the command line, user= in Python."
         ),
         user=str(user),
@@ -270,6 +270,6 @@ def _scheduled_texts(schedule_id: int, request_id: str) -> Mapping[str, str | No
 
 def _not_a_change() -> InvalidCommandError:
     return InvalidCommandError(
-        "This command could go around an approval. Use propose(), cancel_schedule() or the "
+        "This command could bypass an approval. Use propose(), cancel_schedule() or the "
         "functions of raft_config.approvals."
     )

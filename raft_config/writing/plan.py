@@ -200,7 +200,7 @@ class ChangePlan:
             if not self.stops:
                 raise
             # Log only the type: the message may contain a secret.
-            logger.warning("What follows from a change is not known: %s", type(error).__name__)
+            logger.warning("Cannot compute the consequences of a change: %s", type(error).__name__)
             return Effects([], [])
 
     def effects_with(

@@ -297,7 +297,7 @@ def _find_end(schedule_id: int) -> Scheduled:
 def _kept_value(state: SettingState) -> Any:
     changeable_setting(state.name)
     if state.problem:
-        problem = noop("The planned value of %(name)s cannot be read. Give a new one.")
+        problem = noop("The scheduled value of %(name)s cannot be read. Enter a new one.")
         raise InvalidCommandError(problem, name=state.name)
     return state.value
 

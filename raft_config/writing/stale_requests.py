@@ -40,7 +40,7 @@ def outdated_among(requests: Sequence[ChangeRequest]) -> dict[int, str]:
                 text = _("The history no longer shows whether %s was changed since.")
                 return text % label_of(name)
         if not scheduled_ids.issuperset(_removed_by(request)):
-            return _("The scheduled change was made or cancelled since.")
+            return _("The scheduled change has since been applied or cancelled.")
         return ""
 
     return {request.number: reason(request) for request in requests}

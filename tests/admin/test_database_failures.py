@@ -104,7 +104,7 @@ def test_a_failure_while_the_template_is_rendered_keeps_the_input_too(editor, mo
 
 def test_a_page_that_only_reads_says_that_the_database_has_failed(editor, caplog):
     with our_tables_fail():
-        assert "The database has failed." in editor.text(LIST, status=503)
+        assert "A database error occurred." in editor.text(LIST, status=503)
     assert "server closed the connection" in caplog.text
 
 

@@ -220,10 +220,10 @@ def test_planning_and_cancelling_are_in_the_history(editor, staff):
     cancel_schedule(planned, user="carol", comment="No sale")
     page = editor.text(HISTORY)
     assert re.search(rf"carol today {TIME} No sale Cancelled: from .{{5,20}} LIMIT → to 30", page)
-    assert re.search(rf"bob today {TIME} Sale Planned: from .{{5,20}} LIMIT → to 30", page)
+    assert re.search(rf"bob today {TIME} Sale Scheduled: from .{{5,20}} LIMIT → to 30", page)
     for query in ("?user=dave", "?name=OPEN", "?q=other", "?origin=api", "?until=2001-01-01"):
         assert "No change matches." in editor.text(f"{HISTORY}{query}"), query
-    assert "Planned:" in editor.text(f"{HISTORY}?user=BO&name=LIMIT&q=sale&origin=python")
+    assert "Scheduled:" in editor.text(f"{HISTORY}?user=BO&name=LIMIT&q=sale&origin=python")
     assert "LIMIT" not in staff("view_group_look").text(HISTORY)
 
 
@@ -270,7 +270,7 @@ def test_plan_that_was_refused_is_not_in_the_history(editor, elsewhere):
     later = timezone.now() + timedelta(hours=1)
     with pytest.raises(ConflictError):
         proposals.propose({"LIMIT": 30}, expected={"LIMIT": 0}, apply_at=later)
-    assert "Planned:" not in editor.text(HISTORY)
+    assert "Scheduled:" not in editor.text(HISTORY)
 
 
 # -- revert
@@ -373,7 +373,7 @@ def test_value_that_cannot_be_read_any_more_is_left_as_it_is(editor, settings, e
     declared = {"SITE_NAME": Setting(1), "LIMIT": Setting(10)}
     settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
     page = editor.get(revert(index))
-    assert "What was stored then was stored as" in text_of(page)
+    assert "The earlier value was stored as" in text_of(page)
     settings.LANGUAGE_CODE = "de"
     assert "was nicht als int gelesen werden kann" in editor.text(revert(index))
     editor.send_again(page)

@@ -319,7 +319,7 @@ def test_a_program_is_warned_of_a_copy_and_cancelling_one_says_that_the_value_st
 def test_the_undo_of_a_cancellation_says_that_nothing_changes_now(editor):
     index = cancel_schedule(plan(20, 1, 9)).index
 
-    assert "No value changes now. Planned from" in editor.text(f"{HISTORY}{index}/revert/")
+    assert "No value changes now. Scheduled from" in editor.text(f"{HISTORY}{index}/revert/")
 
 
 def test_the_undo_of_an_early_start_says_that_the_change_is_scheduled_again(editor):

@@ -123,7 +123,7 @@ def test_the_other_plan_can_be_replaced_or_left(editor):
     plan(20, 1, 9)
     page = review(editor, 35, 2, 10)
     assert "all nodes" not in text_of(page)
-    editor.send_again(page, _offer=offers(page)["Save, and replace the other plan"])
+    editor.send_again(page, _offer=offers(page)["Save, and replace the other scheduled change"])
     assert (served(), len(history.scheduled())) == ([(None, 10), (2, 35), (10, 10)], 1)
 
     editor.send_again(review(editor, 50, 3, 11))
@@ -134,14 +134,16 @@ def test_an_undo_that_would_lose_two_plans_is_not_offered_and_says_so(editor):
     plan(20, 1, 3)
     plan(30, 4, 6)
     page = review(editor, 35, 2, 5)
-    saved = editor.send_again(page, _offer=offers(page)["Save, and replace the other plans"])
+    saved = editor.send_again(
+        page, _offer=offers(page)["Save, and replace the other scheduled changes"]
+    )
     assert "raft-undo" not in saved.content.decode()
     url = f"{HISTORY}{config.meta.index}/revert/"
     assert url not in editor.get(HISTORY).content.decode()
 
     page = editor.get(editor.get(url, 302).url)
 
-    assert "does not bring back all of the earlier plan, which was: LIMIT is 10" in text_of(page)
+    assert "does not fully restore the earlier schedule, which was: LIMIT is 10" in text_of(page)
 
 
 def test_an_offer_that_is_out_of_date_saves_nothing(editor):
@@ -150,7 +152,9 @@ def test_an_offer_that_is_out_of_date_saves_nothing(editor):
     cancel_schedule(index)
     plan(21, 1, 9)
 
-    editor.send_again(page, 200, _offer=offers(page)["Save, and replace the other plan"])
+    editor.send_again(
+        page, 200, _offer=offers(page)["Save, and replace the other scheduled change"]
+    )
 
     assert served() == [(None, 10), (1, 21), (9, 10)]
 
@@ -213,7 +217,7 @@ def test_a_second_click_on_the_undo_of_an_edit_is_answered_like_the_first(editor
     form = editor.form(url)
 
     for _click in "12":
-        assert "earlier plan: LIMIT 25 → 20" in text_of(editor.post(url, form, follow=True))
+        assert "earlier change: LIMIT 25 → 20" in text_of(editor.post(url, form, follow=True))
     assert [sorted(row.values) for row in history.scheduled()] == [["LIMIT", "SITE_NAME"]]
 
 
@@ -420,9 +424,9 @@ def test_waiting_for_an_end_is_offered_only_to_a_planned_value_that_cuts_a_sale_
     plan(30, 12)
     assert offered(7, 3) == [
         "Save, and begin when the temporary value ends",
-        "Save, and replace the other plan",
+        "Save, and replace the other scheduled change",
     ]
-    assert offered(7, 12) == ["Save, and replace the other plan"]
+    assert offered(7, 12) == ["Save, and replace the other scheduled change"]
 
 
 def test_only_a_plan_that_is_still_to_come_can_be_undone_from_the_history(admin_user):

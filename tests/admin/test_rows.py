@@ -244,7 +244,7 @@ def test_bar_takes_the_place_of_the_sentences_unless_a_setting_has_none():
 
 def test_sale_of_a_setting_with_an_idle_plan_says_so():
     config.set("KEY", 10, apply_at=at(3))
-    assert line() == ("10", "its plans change nothing for visitors")
+    assert line() == ("10", "its scheduled changes have no effect on visitors")
 
 
 def test_only_a_change_with_a_time_is_warned_of_a_missing_driver(monkeypatch):

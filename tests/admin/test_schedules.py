@@ -207,5 +207,5 @@ def test_many_plans_are_listed_in_pages_with_their_warnings(editor, monkeypatch)
     assert re.findall(r"LIMIT \D*\d+ \D*(\d+) ", first) == ["21", "22"]
     assert re.findall(r"LIMIT \D*\d+ \D*(\d+) ", second) == ["23", "24"]
     assert "never takes effect" not in first
-    assert re.search("The value 23 of LIMIT, planned for .*, never takes effect", second)
+    assert re.search("The value 23 of LIMIT, scheduled for .*, never takes effect", second)
     assert 'href="?page=2"' in editor.get(SCHEDULES).text

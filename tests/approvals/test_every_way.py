@@ -232,7 +232,7 @@ def test_no_other_kind_of_command_reaches_a_guarded_setting(site):
         commands.CloseRequest("r", 1, "approved", NOTE),
     ]
     for command in refused:
-        with pytest.raises(InvalidCommandError, match="could go around an approval"):
+        with pytest.raises(InvalidCommandError, match="could bypass an approval"):
             proposals.submit(command)
     others = {kind.__name__ for kind in {*get_args(commands.AnyCommand)} - {*map(type, refused)}}
     assert others == {"Command", "CancelSchedule", "MachineCommand", "SkipCommand", "Bookmark"}

@@ -219,7 +219,7 @@ def test_end_of_an_approved_temporary_value_is_cancelled_only_with_approval(bob)
     assert [schedule.apply_at for schedule in history.scheduled()] == [end.timestamp()]
     approvals.approve(first, user=bob)
     assert (config.PRICE, history.scheduled()) == (8, [])
-    with pytest.raises(StaleRequestError, match="made or cancelled since"):
+    with pytest.raises(StaleRequestError, match="has since been applied or cancelled"):
         approvals.approve(second, user=bob)
 
 
@@ -233,7 +233,7 @@ def test_request_says_its_times_and_switches_in_words():
     start = later(hours=1)
     period = {"apply_at": start, "expires_at": start + timedelta(seconds=60)}
     sale = filed(config.set, "PRICE", 8, **period)
-    assert words(sale) == "Planned from at 0 until at 60."
+    assert words(sale) == "Scheduled from at 0 until at 60."
     both = filed(proposals.propose, {"PRICE": 8}, switch={"CARDS": True})
     assert words(both) == "Switches CARDS off."
 

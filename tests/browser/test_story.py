@@ -81,7 +81,7 @@ def test_history_tells_who_changed_which_words(person):
     line = ada.page.locator("tr", has_text="It ends earlier")
     assert line.locator("del").inner_text() == "Monday"
     assert line.locator("ins").inner_text() == "Friday"
-    assert re.search(f"Planned: from {NEXT_DAY.pattern}", ada.text())
+    assert re.search(f"Scheduled: from {NEXT_DAY.pattern}", ada.text())
     ada.keep_picture("history")
 
 

@@ -63,7 +63,7 @@ def test_tenants_are_not_left_behind_without_a_word():
     found = run("import_waffle")
     assert found.code == 1
     assert "PLAN: cannot be copied: its field customers is not empty. Add --relation" in found.out
-    assert found.out.count("Your model Flag has code of its own") == 1
+    assert found.out.count("Your model Flag overrides") == 1
     assert "are not copied" not in found.out
     assert run("import_waffle", "--relation", "customers=").lines[-1] == "Nothing to copy"
     copied = run("import_waffle", *TENANTS)
@@ -261,7 +261,7 @@ def test_switch_is_copied_without_a_note_unless_waffle_has_a_setting_that_we_lac
 @pytest.mark.usefixtures("flag")
 def test_relation_that_is_left_out_gets_no_note_about_its_empty_rows():
     assert notes("--relation", "customers__slug=") == [
-        "Your model Flag has code of its own that decides. Check that the rules match."
+        "Your model Flag overrides is_active() or is_active_for_user(). Check that the rules match."
     ]
 
 
@@ -269,7 +269,10 @@ def test_flag_for_everybody_names_the_fields_that_are_not_copied(site):
     site.Flag.objects.create(name="plan", everyone=True)
     assert notes() == [
         "PLAN: these fields are the project's own, and are not copied: customers",
-        "Your model Flag has code of its own that decides. Check that the rules match.",
+        (
+            "Your model Flag overrides is_active() or is_active_for_user(). "
+            "Check that the rules match."
+        ),
     ]
 
 

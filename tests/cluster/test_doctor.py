@@ -101,7 +101,7 @@ def test_newcomer_is_advised_to_start_its_driver_and_not_to_start_voters(joining
 def test_newcomer_whose_driver_runs_is_not_advised_to_start_it(joining):
     assert not joining.state.configuration.members
     joining.journal.sample(joining.storage.load)
-    assert wrong()["not-a-member"].startswith("Wait: its driver asks http://a.test/raft")
+    assert wrong()["not-a-member"].startswith("Wait: this node keeps asking http://a.test/raft")
 
 
 def test_newcomer_that_the_leader_has_added_is_advised_to_wait_for_its_snapshot(joining):

@@ -182,7 +182,7 @@ def test_only_a_running_temporary_value_says_what_returns(times):
     command = Command("r", {"X": "1"}, returns={"X": ("2", 0)})
     check_command(encode_command(replace(command, expires_at=9)))
 
-    with pytest.raises(InvalidCommandError, match="what returns"):
+    with pytest.raises(InvalidCommandError, match="the value to restore"):
         check_command(encode_command(replace(command, **times)))
 
 
@@ -260,7 +260,7 @@ def test_a_resumed_value_has_no_times_of_its_own():
     command = Command("r", {"X": "1"}, resumes={"X": 1})
     check_command(encode_command(command))
 
-    with pytest.raises(InvalidCommandError, match="cannot have other times"):
+    with pytest.raises(InvalidCommandError, match="cannot have its own start or end"):
         check_command(encode_command(replace(command, expires_at=9)))
 
 

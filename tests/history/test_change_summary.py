@@ -99,7 +99,7 @@ def last(name):
             "FLAG",
             (False, {"5 %": True}, "one salt"),
             (False, {"5 %": True}, "another"),
-            "Other visitors are in the shares",
+            "Visitors reassigned to the shares",
         ),
     ],
 )

@@ -82,8 +82,8 @@ def test_a_sale_that_a_flash_sale_ends_gives_a_warning_in_either_order(first, se
 @pytest.mark.parametrize(
     ("before", "change", "warning"),
     [
-        ([(20, 1, 9)], (35, 1, 9), "The value 20 of FEE, planned for 1h, never takes effect."),
-        ([(20, 1)], (35, 1), "The value 20 of FEE, planned for 1h, never takes effect."),
+        ([(20, 1, 9)], (35, 1, 9), "The value 20 of FEE, scheduled for 1h, never takes effect."),
+        ([(20, 1)], (35, 1), "The value 20 of FEE, scheduled for 1h, never takes effect."),
         ([(20, None, 9)], (35, None, 3), "The value 20 of FEE was to last until 9h, but ends now."),
         (
             [(50, 2, 3), (20, 3, 9)],
@@ -106,7 +106,7 @@ def test_only_a_value_that_loses_time_gives_a_warning(before, change, warning):
 def test_a_period_that_does_not_hold_is_not_called_in_force():
     assert said(plan(20, 1, 9), "period") == ["In force from 1h until 9h."]
     make(50, 2, 3)
-    assert said(plan(20, 1, 9), "period") == ["Planned from 1h until 9h."]
+    assert said(plan(20, 1, 9), "period") == ["Scheduled from 1h until 9h."]
 
 
 def test_the_row_names_the_value_that_visitors_get():
@@ -232,14 +232,14 @@ def test_an_approved_edit_replaces_the_plan_and_a_second_one_is_out_of_date(depl
     approvals.approve(first.number, user=otto)
 
     assert (timeline(), len(history.scheduled())) == ("FEE is 5 until 1h, then 35.", 1)
-    assert "made or cancelled" in approvals.why_outdated(second)
+    assert "applied or cancelled" in approvals.why_outdated(second)
 
 
 def test_a_replacement_cannot_drop_a_plan_that_needs_an_approval(deploy):
     index = make(20, 1)
     deploy(approval=True)
 
-    with pytest.raises(InvalidCommandError, match="could go around an approval"):
+    with pytest.raises(InvalidCommandError, match="could bypass an approval"):
         proposals.submit(Command("r", reset=("OPEN",), note=Note(), replaces=(index,)))
 
 

@@ -165,7 +165,7 @@ def test_message_is_answered_by_what_is_stored(node):
 
 
 def test_answer_is_not_answered(node):
-    with pytest.raises(InvalidCommandError, match="not a message to answer"):
+    with pytest.raises(InvalidCommandError, match="Expected a request, but received a response"):
         node.receive(from_peer(node, messages.RequestVoteResponse(1, vote_granted=True)))
 
 

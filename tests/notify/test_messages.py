@@ -175,7 +175,7 @@ def test_step_that_waits_and_step_that_is_held_are_one_message_each(hook):
     send()
     assert [message["type"] for message in hook.taken[1:]] == ["rollout.waiting"] * 2
     waits, held = (message["data"]["text"] for message in hook.taken[1:])
-    assert "Roll-out waits: NEW_CART" in waits
+    assert "Roll-out is waiting: NEW_CART" in waits
     assert "Step 1 of 1: 50 %. No request has been counted in this step." in waits
     assert "minutes. Let it wait, or take the next step" in waits  # an hour may be a night's
     assert "100.0 % with the new value, 0.0 % with the old one. If that is intended" in held

@@ -141,7 +141,9 @@ def test_only_copy_survives_a_wiped_majority_that_has_elected_a_leader(nodes: Cl
     await_remedy(nodes, "b", "unknown-changes", "Run `raft_doctor` on it")
     run_commands(nodes, await_remedy(nodes, "a", "no-quorum", "have lost their databases"))
     for node_id in "bc":
-        run_commands(nodes, await_remedy(nodes, node_id, "other-cluster", "It backs up what"))
+        run_commands(
+            nodes, await_remedy(nodes, node_id, "other-cluster", "It backs up the node's settings")
+        )
     await_health(nodes, "change 9")
 
 

@@ -93,7 +93,7 @@ def test_change_stands_and_a_corrected_receiver_gets_only_later_ones(alone: Clus
 
 @pytest.mark.follows('The function in `RAFT_CONFIG["CONTEXT"]`')
 def test_conditions_are_decided_once_the_context_has_none_for_the_unknown(alone: Cluster) -> None:
-    message = "The conditions of SHOP_NAME cannot be decided for this visitor"
+    message = "The conditions of SHOP_NAME cannot be evaluated for this visitor"
     context = "def context(request): return {'plan': request.GET.get('plan'), 'mail': %s}"
     write_shop(alone, context % "request.user.email")
     deploy(alone, "a", FINDS_MODULES + 'RAFT_CONFIG["CONTEXT"] = "shop.context"')

@@ -341,7 +341,7 @@ def test_written_value_is_parsed_as_the_same_value():
                 "FIELDS": {"line": [TEXT, {"max_len": 3}]},
                 "FIELDSETS": {"All": ["A"]},
             },
-            "['A'] has a form field that cannot be made",
+            "['A'] has a form field that cannot be instantiated",
         ),
         (
             {"SETTINGS": {"A": ("", "", "lin")}, "FIELDS": {"line": [TEXT]}},

@@ -139,7 +139,7 @@ def test_what_people_type_gives_the_items(item_type, typed, items):
         (int, "[1, 2", "Enter JSON"),
         (int, "[1, 2,]", "Enter JSON"),
         (str, '"two\nlines"', "Line 1: The quote is not closed on this line."),
-        (dt.timedelta, "[3600]", 'Item 1: A number has no unit. Write a text like "90s"'),
+        (dt.timedelta, "[3600]", 'Item 1: A duration needs a unit, such as "90s"'),
         (int, f"[1, {2**63}, 2]", "Enter JSON"),
         (int, f"[1, -{2**63}, 2]", "Enter JSON"),
         (int, '{"a": 1}', "The value must be a JSON list."),

@@ -277,7 +277,7 @@ def test_explanation_names_what_it_has_assumed():
 def test_explanation_says_when_the_conditions_fail(site, ada):
     config.FLAG = flag("plan is pro")
     site(USER_CONTEXT=lambda user: user.missing)
-    assert "cannot be decided" in str(explain("FLAG", described_visitor("ada", [])))
+    assert "cannot be evaluated" in str(explain("FLAG", described_visitor("ada", [])))
 
 
 # -- named users
@@ -299,7 +299,7 @@ def test_attribute_that_could_not_be_asked_is_named(ada, caplog):
     for _ in range(2):
         assert config.context(user=ada).FLAG is True
     (message,) = caplog.messages
-    assert "FLAG need plan, which could not be asked" in message
+    assert "FLAG need plan, which cannot be determined" in message
     assert "add plan=… to find out" in run("explain", "FLAG", "--user", "ada", "-v2").out
 
 
@@ -320,7 +320,7 @@ def test_rule_that_a_task_skips_is_logged_once(caplog, condition, reader):
     assert caplog.messages == []
     assert [reader().FLAG, reader().FLAG] == [False, False]
     (message,) = caplog.messages
-    assert f"FLAG need {missing}, which could not be asked without a request" in message
+    assert f"FLAG need {missing}, which cannot be determined without a request" in message
 
 
 def test_task_is_not_warned_that_it_has_no_user(caplog):

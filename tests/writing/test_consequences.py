@@ -165,7 +165,7 @@ def test_a_change_from_python_is_made_although_its_consequences_cannot_be_found(
     sale()
 
     assert config.FEE == 0
-    assert "What follows from a change is not known: ZeroDivisionError" in caplog.text
+    assert "Cannot compute the consequences of a change: ZeroDivisionError" in caplog.text
 
 
 @pytest.mark.parametrize(

@@ -101,7 +101,7 @@ def test_running_sale_cannot_get_a_start():
 def test_edit_asks_for_a_new_value_if_the_planned_one_cannot_be_read(deploy):
     planned = save(7, 3)
     deploy(FEE=Setting(default=False))
-    with pytest.raises(InvalidCommandError, match=r"cannot be read. Give a new one"):
+    with pytest.raises(InvalidCommandError, match=r"cannot be read. Enter a new one"):
         plan_edit(planned, apply_at=at(4))
 
 

@@ -160,7 +160,7 @@ def test_preview_for_the_log_never_stops_a_change_and_a_failing_database_is_no_n
         config.FEE += 1
     assert (config.FEE, caplog.messages) == (
         7,
-        ["What follows from a change is not known: ZeroDivisionError"],
+        ["Cannot compute the consequences of a change: ZeroDivisionError"],
     )
 
 

@@ -117,7 +117,7 @@ def test_planned_sale_is_cut_short_by_a_planned_price():
     save(7, 2)
     assert preview(in_admin(20, 1, 3)) == [
         "FEE: 5 → 20",
-        "period: Planned from 1h until 3h.",
+        "period: Scheduled from 1h until 3h.",
         "cut_short: The value 20 of FEE was to last until 3h, but ends 2h.",
         "timeline: FEE is 5 until 1h, then 20 until 2h, then 7.",
     ]
@@ -137,7 +137,10 @@ def test_value_that_was_temporary_is_no_surprise_as_another_sale(wait):
     save(20, None, 1)
     wait(2)
     assert [line for line in preview(in_admin(20)) if "temporary" in line] == [
-        ("was_temporary: The last time that FEE had this value, it was temporary. Now it stays.")
+        (
+            "was_temporary: The last time that FEE had this value, it was temporary. "
+            "Now it is permanent."
+        )
     ]
     assert [line for line in preview(in_admin(20, None, 9)) if "temporary" in line] == []
     save(30, None, 9)
@@ -189,7 +192,7 @@ def test_edit_of_a_plan_is_compared_with_that_plan():
     save(7, 1)
     assert preview(plan_edit(save(8, 3), {"FEE": 9})) == [
         "FEE: 8 → 9",
-        "cancels: Replaces the plan that gives FEE the value 8. Planned from 3h.",
+        "cancels: Replaces the scheduled change of FEE to 8. Scheduled from 3h.",
         "period: In force from 3h.",
         "timeline: FEE is 5 until 1h, then 7 until 3h, then 9.",
     ]
@@ -198,7 +201,7 @@ def test_edit_of_a_plan_is_compared_with_that_plan():
 def test_edit_that_makes_a_plan_at_once_is_compared_with_the_present_value():
     assert preview(plan_edit(save(8, 3), {"FEE": 9}, apply_at=None)) == [
         "FEE: 5 → 9",
-        "cancels: Replaces the plan that gives FEE the value 8. Planned from 3h.",
+        "cancels: Replaces the scheduled change of FEE to 8. Scheduled from 3h.",
         "timeline: FEE stays 9.",
     ]
 
@@ -208,7 +211,7 @@ def test_edit_of_an_interrupted_sale_is_compared_with_that_sale():
     save(50, None, 3)
     assert preview(plan_edit(longest, {"FEE": 11})) == [
         "FEE: 10 → 11",
-        "cancels: Replaces the plan that gives FEE the value 10. Planned until 12h.",
+        "cancels: Replaces the scheduled change of FEE to 10. Scheduled until 12h.",
         "period: In force at once, until 12h.",
         "timeline: FEE is 50 until 3h, then 20 until 9h, then 11 until 12h, then 5.",
     ]
@@ -226,7 +229,7 @@ def test_cancelling_a_plan_shows_what_it_would_have_set():
 def test_keeping_a_sale_shows_the_value_that_stays():
     assert preview(plan_keep(save(20, None, 2))) == [
         "FEE: 20 → 20",
-        "cancels: These temporary values are kept for good.",
+        "cancels: These temporary values become permanent.",
         "end_dropped: FEE no longer goes back to 5 (2h).",
         "timeline: FEE stays 20.",
     ]
@@ -236,7 +239,7 @@ def test_keeping_an_interrupted_sale_leaves_the_flash_sale_alone():
     long, _short = two_sales()
     assert preview(plan_keep(long).only(["FEE"])) == [
         "FEE: 20 → 20",
-        "cancels: These temporary values are kept for good.",
+        "cancels: These temporary values become permanent.",
         "end_dropped: FEE no longer goes back to 5 (9h).",
         "timeline: FEE is 50 until 3h, then 20.",
     ]
@@ -247,7 +250,7 @@ def test_keeping_the_longest_of_three_sales_cuts_none_short():
     save(50, None, 3)
     assert preview(plan_keep(longest)) == [
         "FEE: 10 → 10",
-        "cancels: These temporary values are kept for good.",
+        "cancels: These temporary values become permanent.",
         "end_dropped: FEE no longer goes back to 5 (12h).",
         "timeline: FEE is 50 until 3h, then 20 until 9h, then 10.",
     ]
@@ -266,7 +269,7 @@ def test_undo_that_brings_back_a_clash_does_not_warn_of_it():
     save(7, 2)
     assert preview(plan_undo(made(plan_cancel(save(20, 1, 3))))) == [
         "FEE: 5 → 20",
-        "period: Planned from 1h until 3h.",
+        "period: Scheduled from 1h until 3h.",
         "timeline: FEE is 5 until 1h, then 20 until 2h, then 7.",
     ]
 

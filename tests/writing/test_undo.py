@@ -140,7 +140,10 @@ def test_a_program_ends_both_sales_and_says_so_once():
     plan = ChangePlan({"FEE": 7}, apply_at=at(1), expires_at=at(2))
 
     assert warnings(plan) == [
-        "The value 50 of FEE was to last until 3h, but ends 1h. 1 other plan loses time too."
+        (
+            "The value 50 of FEE was to last until 3h, but ends 1h. "
+            "1 other scheduled value is shortened too."
+        )
     ]
     plan.propose()
     assert timeline() == "is 50 until 1h, then 7 until 2h, then 5."
@@ -212,7 +215,7 @@ def test_an_undo_that_cannot_give_the_end_again_says_so(deploy, monkeypatch, cau
 
     (warning,) = warnings(plan_undo(index))
     assert warning.startswith(
-        "This does not bring back all of the earlier plan, which was: FEE is 20 until 9h, then "
+        "This does not fully restore the earlier schedule, which was: FEE is 20 until 9h, then "
     )
 
 
@@ -328,7 +331,7 @@ def test_undo_of_an_extension_keeps_the_regular_price_that_was_planned_since():
     assert timeline() == "is 50 until 12h, then 7."
 
     undo = plan_undo(index)
-    assert "does not bring back all" in warnings(undo)[0]
+    assert "does not fully restore" in warnings(undo)[0]
     assert any(one.timeline for one in undo.effects().consequences)
     undo.propose()
 
@@ -452,7 +455,7 @@ def test_undo_of_an_edit_that_added_a_setting_cancels_it_and_names_the_lost_plan
 
     assert warnings(undo) == [
         (
-            "This does not bring back all of the earlier plan, which was: FEE is 5 until "
+            "This does not fully restore the earlier schedule, which was: FEE is 5 until "
             "1h, then 20 until 9h, then 5."
         )
     ]
@@ -557,7 +560,7 @@ def test_undo_of_an_early_start_that_needs_an_approval_names_the_lost_plan(deplo
     assert not can_undo(index)
     assert warnings(plan_undo(index)) == [
         (
-            "This does not bring back all of the earlier plan, which was: FEE is 5 until "
+            "This does not fully restore the earlier schedule, which was: FEE is 5 until "
             "1h, then 20 until 9h, then 5."
         )
     ]
@@ -684,7 +687,7 @@ def test_request_says_that_it_replaces_a_plan_and_a_declined_one_has_no_conseque
 
     assert (
         requests.effect_in_words(request, ["FEE"], HOURS.time)
-        == "Replaces an earlier plan. Planned from 3h."
+        == "Replaces an earlier scheduled change. Scheduled from 3h."
     )
     assert run("decline", request.number, "--user", otto, "--comment", "No").lines[1:] == []
 

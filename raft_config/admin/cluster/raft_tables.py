@@ -50,7 +50,7 @@ def _command_summary(data: bytes, visible: Collection[str] | None) -> str:
     if isinstance(command, CancelSchedule):
         return _("cancels the change scheduled at %d") % command.schedule_id
     if isinstance(command, CombineParts):
-        return _("makes the changes stored at %s as one") % ", ".join(map(str, command.parts))
+        return _("applies the changes stored at %s together") % ", ".join(map(str, command.parts))
     if isinstance(command, MachineCommand | SkipCommand):
         is_skip = isinstance(command, SkipCommand)
         text = _("skips a command for %s") if is_skip else _("a command for %s")

@@ -69,7 +69,7 @@ class StartForm(CommentForm):
         positive_integer = Setting(None, type=int, validators=[MinValueValidator(1)])
         field = self.fields["min_requests"] = field_of(_("Requests needed"), positive_integer, None)
         field.help_text = _(
-            "Optional. Every step with a share then waits for so many requests with each value."
+            "Optional. Each step with a share then waits for this many requests with each value."
         )
         # The new value is known here only for a flag. For other settings, assume a value that no
         # rule uses.

@@ -40,7 +40,7 @@ def _index(least: int = 0) -> forms.IntegerField:
 
 def _validate_day(day: dt.date) -> None:
     if not FIRST_DAY <= day <= LAST_DAY:
-        raise forms.ValidationError(_("Enter a day from %(first)s on.") % {"first": FIRST_DAY})
+        raise forms.ValidationError(_("Enter a date on or after %(first)s.") % {"first": FIRST_DAY})
 
 
 MAX_OPTIONS: Final = 200
@@ -187,6 +187,6 @@ class DiffForm(forms.Form):
         for name in ("then", "later"):
             if cleaned_data.get(name) and cleaned_data[name] > dt.datetime.now(dt.timezone.utc):
                 self.add_error(
-                    name, _("This is in the future. See “Scheduled” for what is planned.")
+                    name, _("This is in the future. See “Scheduled” for upcoming changes.")
                 )
         return cleaned_data

@@ -57,7 +57,7 @@ class ScheduledChangeEditor(Editor):
         If `row` is None, the form creates a new change.
         """
         settings = {name: setting for name, setting in declared().items() if name in names}
-        title = _("Edit the plan: %s") % short_labels(settings)
+        title = _("Edit the scheduled change: %s") % short_labels(settings)
         super().__init__(page, request, Target(title, settings))
         self.row = row
         self.current_id = str(row.schedule_id if row else 0)

@@ -145,7 +145,7 @@ class Summary:
             return self._request(state.requests[0]).text
         if not self.has_facts:
             return self.aside
-        no_effect = _("its plans change nothing for visitors")
+        no_effect = _("its scheduled changes have no effect on visitors")
         return changes_in_words(self.timeline, BRIEF) or self.aside or no_effect
 
     @cached_property

@@ -109,7 +109,7 @@ def _note(rollout_status: RolloutStatus) -> VerdictNote:
         return VerdictNote("stopped" if rollout_status.state == TAKEN_BACK else "plain", text)
     if rollout_status.state == INTERRUPTED:
         text = _("The temporary value has kept this step's rule, so a take-back ends that too.")
-        headline = _("It goes on when the temporary value has ended.")
+        headline = _("The roll-out continues when the temporary value ends.")
         return VerdictNote(
             "waiting", headline, text if rollout_status.is_within_temporary_value else ""
         )
@@ -132,10 +132,10 @@ def _note(rollout_status: RolloutStatus) -> VerdictNote:
 def _guard_note(rollout_status: RolloutStatus) -> VerdictNote:
     verdict = rollout_status.verdict
     if verdict.outcome is GuardOutcome.UNWATCHED:
-        text = _("It compares only while some visitors have the new value by chance.")
+        text = _("It compares only while a random share of visitors has the new value.")
         return VerdictNote("plain", _("The guard does not watch this step."), text)
     if verdict.outcome is GuardOutcome.PASSES:
-        return VerdictNote("some", _("The guard sees no harm."), rollout_status.counts)
+        return VerdictNote("some", _("The guard found no sign of harm."), rollout_status.counts)
     if verdict.outcome is GuardOutcome.DOUBTS:
         return VerdictNote("waiting", _("The guard has doubts."), verdict.reason)
     return VerdictNote("plain", _("The guard cannot tell yet."), verdict.reason)

@@ -36,7 +36,10 @@ def _history_arguments(parser: ArgumentParser) -> None:
         "--since", type=instant, metavar="WHEN", help=_("a day or a time, like 2030-01-31T08:00")
     )
     parser.add_argument(
-        "--until", type=inclusive_end, metavar="WHEN", help=_("the same; a day is included")
+        "--until",
+        type=inclusive_end,
+        metavar="WHEN",
+        help=_("like --since; a day means the end of that day"),
     )
     parser.add_argument(
         "--before", type=int, metavar="INDEX", help=_("only older changes: for the next page")

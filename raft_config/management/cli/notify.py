@@ -29,9 +29,9 @@ def _arguments(parser: ArgumentParser) -> None:
     parser.add_argument("targets", nargs="*", metavar="TARGET", help=_("only these targets"))
     actions = {
         "--test": _("send a test message from this process"),
-        "--send": _("send what waits from this process, without the pause after a failure"),
-        "--skip-one": _("drop the first message that waits for each target that you name"),
-        "--skip": _("drop all that waits for the targets that you name"),
+        "--send": _("send the pending messages from this process now, even after a failure"),
+        "--skip-one": _("drop the first pending message of each named target"),
+        "--skip": _("drop all pending messages of the named targets"),
         "--unmute": _("send from this database, although it was copied or moved"),
     }
     group = parser.add_mutually_exclusive_group()

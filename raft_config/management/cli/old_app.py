@@ -92,7 +92,10 @@ def _calls_that_differ(file: SourceFile) -> Iterator[tuple[int, str]]:
             )
             yield call.lineno, text
         if "flag_name" in keywords or "read_only" in keywords:
-            yield call.lineno, _("in raft_config, write flag= for flag_name=, and drop read_only=.")
+            yield (
+                call.lineno,
+                _("in raft_config, write flag= instead of flag_name=, and remove read_only=."),
+            )
 
 
 def _is_within(path: str, app: str) -> bool:

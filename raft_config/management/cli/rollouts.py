@@ -34,13 +34,15 @@ def _arguments(parser: ArgumentParser) -> None:
         help=_('who gets the value next, and for how long, like --step "10 %%" 1d'),
     )
     parser.add_argument(
-        "--no-guard", action="store_true", help=_("count nothing, and never take it back")
+        "--no-guard",
+        action="store_true",
+        help=_("do not count requests, and never take the value back automatically"),
     )
     parser.add_argument(
         "--min-requests",
         type=int,
         metavar="NUMBER",
-        help=_("let every step with a share wait for so many requests with each value"),
+        help=_("each step with a share waits for this many requests with each value"),
     )
     actions = parser.add_mutually_exclusive_group()
     for action, text in (
@@ -147,6 +149,6 @@ def _notes(progress: RolloutStatus) -> Iterator[str]:
 
 ACTIONS = (
     Subcommand(
-        "rollout", noop("bring a value to the visitors in guarded steps"), _arguments, _rollout
+        "rollout", noop("roll out a value to visitors in guarded steps"), _arguments, _rollout
     ),
 )

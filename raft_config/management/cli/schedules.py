@@ -77,7 +77,10 @@ def _scheduled_lines(change: Scheduled) -> list[str]:
 
 def _timeline_arguments(parser: ArgumentParser) -> None:
     parser.add_argument(
-        "names", nargs="*", metavar="NAME", help=_("by default, all settings that have a plan")
+        "names",
+        nargs="*",
+        metavar="NAME",
+        help=_("by default, all settings that have a scheduled change"),
     )
     json_option(parser)
 
@@ -114,17 +117,15 @@ def _id_arguments(parser: ArgumentParser) -> None:
 
 def _edit_arguments(parser: ArgumentParser) -> None:
     _id_arguments(parser)
-    parser.add_argument(
-        "assignments", nargs="*", metavar="NAME=VALUE", help=_("the values that are to differ")
-    )
+    parser.add_argument("assignments", nargs="*", metavar="NAME=VALUE", help=_("the new values"))
     start = parser.add_mutually_exclusive_group()
     start.add_argument(
-        "--apply-at", dest="new_apply_at", type=instant, metavar="WHEN", help=_("another start")
+        "--apply-at", dest="new_apply_at", type=instant, metavar="WHEN", help=_("the new start")
     )
     start.add_argument("--now", action="store_true", help=_("make the change now"))
     end = parser.add_mutually_exclusive_group()
     end.add_argument(
-        "--expires-at", dest="new_expires_at", type=instant, metavar="WHEN", help=_("another end")
+        "--expires-at", dest="new_expires_at", type=instant, metavar="WHEN", help=_("the new end")
     )
     end.add_argument("--no-end", action="store_true", help=_("make it permanent"))
 

@@ -304,7 +304,10 @@ def _general_notes(values: Mapping[str, Any], kinds: set[type]) -> Iterator[str]
     for kind in sorted(kinds, key=str):
         methods = (getattr(kind, key, None) for key in ("is_active", "is_active_for_user"))
         if any(method and not method.__module__.startswith("waffle.") for method in methods):
-            text = _("Your model %s has code of its own that decides. Check that the rules match.")
+            text = _(
+                "Your model %s overrides is_active() or is_active_for_user(). "
+                "Check that the rules match."
+            )
             yield text % kind.__name__
     rules = (value for value in values.values() if isinstance(value, Conditional))
     if any(value.attributes & EXACT for value in rules):

@@ -62,7 +62,7 @@ class Command(TerminalCommand):
             raise CommandError(
                 _(
                     "Nothing was changed: the database `default` has changes that are later than "
-                    "this backup. Make a new one with the former Django settings. To do without "
+                    "this backup. Make a new one with the former Django settings. To discard "
                     "those changes, add --force."
                 )
             )

@@ -92,8 +92,8 @@ REMOVE_NEWCOMER: Final = noop(
     "itself, if its driver runs."
 )
 REJOIN_AFTER_RECOVERY: Final = noop(
-    "On node %(own)s: `manage.py raft_recover --join %(url)s`. It backs up what the node has "
-    "before it forgets it."
+    "On node %(own)s: `manage.py raft_recover --join %(url)s`. It backs up the node's settings "
+    "before it deletes them."
 )
 LEADER_FIRST: Final = noop(
     "The other nodes need a leader first: run `raft_doctor` on node %(survivor)s, and follow it."

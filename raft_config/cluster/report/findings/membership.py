@@ -37,7 +37,7 @@ run `raft_recover`: the new cluster would serve the defaults. The log says that 
 for … before it founds a cluster".
 """
 DRIVER_ASKS_TO_JOIN: Final = noop(
-    "Wait: its driver asks %(url)s until it is added. If that takes long, the log of this node "
+    "Wait: this node keeps asking %(url)s to add it. If that takes long, the log of this node "
     "says why."
 )
 WAITS_FOR_SNAPSHOT: Final = noop(
