@@ -11,6 +11,12 @@ from typing import Final, TypeVar
 Result = TypeVar("Result")
 
 
+def _now() -> float:
+    # Look the clock up at each call, as the refresher does: freezegun replaces it. If the two used
+    # different clocks, no attempt would be recent enough, and a read would never end.
+    return time.monotonic()
+
+
 class Answering:
     """The last attempt succeeded, or none has been made yet."""
 
@@ -31,7 +37,7 @@ class Silent:
     """An attempt timed out or failed slowly. Reads do not wait until an attempt ends in time."""
 
     error: Exception
-    retried_at: float = field(default_factory=time.monotonic)
+    retried_at: float = field(default_factory=_now)
 
 
 State = Answering | Failing | Silent
@@ -42,7 +48,7 @@ class Attempt:
     """One refresh: a poll if one is due, then a load if needed. Many threads may wait for it."""
 
     with_values: bool
-    started_at: float = field(default_factory=time.monotonic)
+    started_at: float = field(default_factory=_now)
     done: threading.Event = field(default_factory=lambda: threading.Event())  # noqa: PLW0108 - gevent may replace it
     has_polled: bool = False
     is_overtaken: bool = False

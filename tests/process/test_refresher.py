@@ -2,6 +2,7 @@
 
 import asyncio
 import ctypes
+import itertools
 import math
 import os
 import sqlite3
@@ -24,11 +25,12 @@ from raft_config.process import refresher as module
 from raft_config.process.connections import new_connection, own_connection, own_connections
 from raft_config.process.queries import query_committed, query_in_thread
 from raft_config.process.threads import start_thread, wait
+from raft_config.schema import Setting
 from raft_config.storage import queries
 from raft_config.storage.vendors import SQLite
 
 from ..support.peers import PATIENCE_SECONDS, eventually
-from ..support.single_node import let_a_second_pass
+from ..support.single_node import let_a_second_pass, store
 from .stand_in import change_in_another_container, fall_silent, pollers, refresher
 
 pytestmark = pytest.mark.django_db(transaction=True)
@@ -463,3 +465,23 @@ def test_fork_waits_until_an_ended_thread_has_left_its_libraries(monkeypatch):
     libc.pthread_key_delete(key)
     os.waitpid(child, 0)
     assert was_waited_for
+
+
+def test_a_read_ends_while_a_test_has_frozen_the_clock(settings, tmp_path, node, monkeypatch):
+    settings.RAFT_CONFIG = {"SETTINGS": {"LIMIT": Setting(10)}, "VERSION_FILE": tmp_path / "v"}
+    store(LIMIT=20)
+    assert config["LIMIT"] == 20
+    frozen_at = time.monotonic() + 3600
+    calls = itertools.count()
+
+    def frozen():
+        if next(calls) == 10_000:
+            pytest.fail("The read never ends.")
+        return frozen_at
+
+    with monkeypatch.context() as patch:
+        patch.setattr(time, "monotonic", frozen)  # as freezegun does
+        assert config["LIMIT"] == 20
+        frozen_at += 3600  # nothing was written since, so SQLite is not queried
+        assert config["LIMIT"] == 20
+    let_a_second_pass()
