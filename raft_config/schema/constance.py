@@ -22,8 +22,13 @@ from .setting import Setting
 class StringSetting(Setting[Any]):
     """A string setting declared as a tuple. It may hold several lines, so it gets a textarea."""
 
+    @property
+    def has_textarea(self) -> bool:
+        """False if the project has its own form field for strings, or the default is an Enum."""
+        return self.type in (None, str) and self.kind_name == "str" and self.enum is None
+
     def formfield(self, **options: Any) -> forms.Field:
-        if self.type in (None, str) and self.kind_name == "str" and self.enum is None:
+        if self.has_textarea:
             options.setdefault("widget", forms.Textarea({"rows": 3}))
         return super().formfield(**options)
 

@@ -131,3 +131,23 @@ def test_a_string_that_is_declared_as_in_constance_takes_several_lines(editor, s
     settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"KEY": (default, "One per line")}}
     for url in (OWN_PAGE, LIST):
         assert '<textarea name="value-KEY"' in markup_of(editor.get(url))
+
+
+@pytest.mark.parametrize("url", [OWN_PAGE, LIST])
+@pytest.mark.parametrize(
+    ("typed", "stored"),
+    [("ada@example.com\r\n", "ada@example.com"), ("\r\na\r\n\r\nb\r\n", "a\n\nb"), (" | ", " | ")],
+)
+def test_such_a_string_is_saved_without_the_line_breaks_around_it(
+    editor, settings, url, typed, stored
+):
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"KEY": ("", "Who gets the mail")}}
+    editor.send(url, KEY=typed)
+    assert stored == config.KEY
+
+
+def test_such_a_string_keeps_its_line_break_while_nobody_edits_it(editor, settings):
+    declared = {"KEY": ("Regards\n", "Ends a mail"), "LIMIT": Setting(10)}
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    editor.send(LIST, KEY="Regards\r\n", LIMIT="11")
+    assert (config.KEY, config.LIMIT) == ("Regards\n", 11)

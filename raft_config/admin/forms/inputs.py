@@ -17,6 +17,7 @@ from django.core.validators import MinValueValidator
 from django.utils.timezone import is_aware, now
 
 from ...schema import Setting
+from ...schema.constance import StringSetting
 from ...schema.fields import add_missing_choices
 from ...schema.kinds import BUILTIN
 from ...schema.text import read_duration
@@ -29,7 +30,7 @@ from .own_widgets import (
     read_by_setting_name,
 )
 from .unreadable import UnreadableValue, with_unreadable_value
-from .wrapped_fields import DurationField, JSONTextField
+from .wrapped_fields import DurationField, JSONTextField, StringField
 
 _DAY: Final = r"\d{4}-\d\d-\d\d"
 _CLOCK: Final = r"\d\d:\d\d(:\d\d)?"
@@ -121,6 +122,8 @@ def _wrapped(field: forms.Field, setting: Setting[Any], key: str) -> forms.Field
         return JSONTextField(field, setting)
     if getattr(field, "parser", None) is read_duration:
         return DurationField(field, setting)
+    if isinstance(setting, StringSetting) and setting.has_textarea:
+        return StringField(field, field.widget)
     is_own_text = setting.kind is BUILTIN["str"] and isinstance(field, forms.CharField)
     if is_own_text and len(field.initial or "") > MAX_IN_TEXT_INPUT:
         field.widget = forms.Textarea(field.widget.attrs)

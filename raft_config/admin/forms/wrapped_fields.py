@@ -75,6 +75,16 @@ class WrappedField(forms.Field):
             return True
 
 
+class StringField(WrappedField):
+    """Drops the line breaks around a string, as constance does.
+
+    In a textarea, pressing Enter or pasting a whole line adds one to an address or a key.
+    """
+
+    def translate(self, data: Any) -> Any:
+        return (data or "").strip("\r\n")
+
+
 class JSONTextField(WrappedField):
     """Shows a list of simple items with one item per line, and other values as indented JSON.
 
