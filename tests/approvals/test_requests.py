@@ -180,6 +180,23 @@ def test_request_is_out_of_date_after_a_change_even_if_that_was_undone(bob, monk
     assert (config.PRICE, approvals.find_request(number).status) == (10, "declined")
 
 
+def test_short_history_outdates_a_request_only_if_its_stored_value_is_newer(monkeypatch):
+    with approvals.without_approval("Launch"):
+        config.update({"PRICE": 11, "BANNER": "Before"})
+    numbers = [ask(PRICE=12), ask(PRICE=12, BANNER="Asked")]
+    config.set("BANNER", "Since")
+    shorten_history(monkeypatch, 1)
+    config.set("LIMIT", 1)
+
+    reasons = [approvals.why_outdated(approvals.find_request(number)) for number in numbers]
+
+    assert reasons == ["", "The history no longer shows whether BANNER was changed since."]
+
+
+def test_request_for_a_reset_is_filed_once():
+    assert filed(config.reset, "PRICE") == filed(config.reset, "PRICE")
+
+
 def test_request_is_validated_again_by_the_release_that_approves_it(bob, deploy):
     number = ask(PRICE=12)
     deploy({"PRICE": replace(SETTINGS["PRICE"], validators=[MaxValueValidator(11)])})

@@ -191,6 +191,15 @@ def test_reencrypt_encrypts_what_has_become_a_secret(keys):
     assert config.SITE_NAME == WORD
 
 
+def test_reencrypt_covers_a_secret_that_this_release_does_not_declare(keys):
+    keys(OLD_KEY, TOKEN=Setting("", secret=True))
+    config.TOKEN = WORD
+    keys(NEW_KEY, OLD_KEY)
+    assert run("reencrypt").code == 0
+    keys(NEW_KEY, TOKEN=Setting("", secret=True))
+    assert config.TOKEN == WORD
+
+
 def test_reencrypt_tells_which_secret_no_key_can_read(stdin, keys):
     put(stdin)
     keys(NEW_KEY)

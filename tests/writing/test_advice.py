@@ -18,6 +18,7 @@ from raft_config.schema.conditions import Clause, parse_condition
 from raft_config.schema.conditions.localized import COMPARISONS
 from raft_config.state_machine import Command, version_needed
 from raft_config.writing.advice import attributes, warnings_about
+from raft_config.writing.missing_names import missing_names
 from tests.cli.conftest import run
 
 from ..live.test_conditional import respond
@@ -408,3 +409,13 @@ def test_built_in_attributes_offer_only_what_makes_sense_for_them(site):
     assert "starts with" in offered["user"].operators
     assert "at least" not in offered["user"].operators
     assert "at least" in offered["node"].operators
+
+
+def test_only_built_in_attributes_are_known_if_the_context_needs_a_real_request(site):
+    site(CONTEXT=None)
+    built_in = [attribute.name for attribute in attributes()]
+    site(CONTEXT=lambda request: {"orders": request.customer.orders})
+    condition = flag("orders at least 2")
+
+    assert [attribute.name for attribute in attributes()] == built_in
+    assert (warnings_about(condition), missing_names({"FLAG": condition})) == ([], {})

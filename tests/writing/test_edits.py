@@ -1,12 +1,13 @@
 """Sales that overlap, and what an edit or an early end makes of a plan."""
 
 import pytest
+from django.contrib.auth.models import User
 
 from raft_config import config, history
 from raft_config.exceptions import ConflictError, InvalidCommandError, NotPendingError
 from raft_config.node.node import get_node
 from raft_config.schema import Setting
-from raft_config.writing.overlaps import nested
+from raft_config.writing.overlaps import as_correction, nested
 from raft_config.writing.plan import ChangePlan
 from raft_config.writing.schedule_changes import (
     Replacement,
@@ -15,6 +16,7 @@ from raft_config.writing.schedule_changes import (
     plan_end,
     plan_keep,
 )
+from raft_config.writing.successors import find_successor
 from raft_config.writing.trial import Present
 from raft_config.writing.undo import plan_undo
 
@@ -225,3 +227,61 @@ def test_switch_off_is_an_emergency_stop_only_if_it_changes_nothing_else():
 def test_plan_for_a_name_that_is_not_declared_is_refused():
     with pytest.raises(InvalidCommandError, match="no setting GONE"):
         config.set("GONE", 7, apply_at=at(1))
+
+
+def test_correction_replaces_a_sale_and_gives_its_end_to_another_setting_too():
+    save(20, None, 9)
+
+    made(as_correction(in_admin(50, None, 3, BANNER="flash"), Present()))
+
+    assert (timeline(), timeline("BANNER")) == (
+        "is 50 until 3h, then 5.",
+        "is flash until 3h, then none.",
+    )
+
+
+def test_only_a_shorter_value_that_interrupts_now_may_be_a_correction():
+    sale = save(20, None, 9)
+    plans = {
+        "shorter": in_admin(50, None, 3),
+        "as long": ChangePlan({"FEE": 50}, expires_at=at(9), nests=True),
+        "later": in_admin(50, 1, 3),
+        "permanent": ChangePlan({"FEE": 50}, nests=True),
+        "not interrupting": ChangePlan({"FEE": 50}, expires_at=at(3)),
+        "an edit": Replacement.of(in_admin(50, None, 3), [sale]),
+    }
+
+    assert [name for name, plan in plans.items() if as_correction(plan, Present())] == ["shorter"]
+
+
+def test_ending_a_flash_sale_returns_to_the_sale_that_was_kept_meanwhile():
+    long, short = two_sales()
+    made(plan_keep(long))
+
+    made(plan_end(short))
+
+    assert (timeline(), history.scheduled()) == ("stays 20.", [])
+
+
+def test_plan_is_made_at_the_times_that_it_is_proposed_with():
+    ChangePlan({"FEE": 20}).propose(apply_at=at(1), expires_at=at(9))
+
+    assert timeline() == "is 5 until 1h, then 20 until 9h, then 5."
+
+
+def test_plan_does_not_name_an_unchanged_setting_to_a_user_who_may_not_see_it():
+    plan = ChangePlan({}, unchanged=("FEE",))
+
+    assert plan.limited_to(None).unchanged == ("FEE",)
+    assert plan.limited_to(User.objects.create(username="otto")).unchanged == ()
+
+
+def test_edited_sale_is_found_among_others_until_it_is_cancelled():
+    save(7, 1, 2)
+    first = save(20, 3, 9)
+    edited = made(plan_edit(first, {"FEE": 25}))
+    assert find_successor(first).schedule_id == edited
+
+    made(plan_cancel(edited))
+
+    assert find_successor(first) is None

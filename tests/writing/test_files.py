@@ -407,3 +407,10 @@ def test_file_cannot_be_secret_or_come_from_the_environment(settings, option):
     settings.RAFT_CONFIG = {"SETTINGS": {"LOGO": Setting(None, type="image", **option)}}
     with pytest.raises(ConfigurationError, match="cannot use env or secret"):
         declared()
+
+
+def test_json_value_that_describes_a_file_needs_no_content(settings):
+    settings.RAFT_CONFIG = settings.RAFT_CONFIG | {"SETTINGS": {"FIELD": Setting({}, type="json")}}
+    field = {"digest": "a" * 64, "name": "terms.pdf", "size": 7, "type": "file"}
+    config.FIELD = field
+    assert config["FIELD"] == field

@@ -131,3 +131,10 @@ def test_nothing_to_change_is_logged_if_a_later_value_differs(is_temporary, capl
     assert not remove_from_flag("BETA", "tenant", 2)
     warning = "The list of BETA needs no edit now, but a scheduled change will alter that."
     assert caplog.messages == [warning] * 2
+
+
+def test_addition_is_refused_if_a_scheduled_change_is_for_everybody_except_that_value():
+    config.set("BETA", Conditional(True, {"tenant is 3": False}), apply_at=in_days(1))
+    with pytest.raises(InvalidCommandError, match="scheduled change of BETA would undo"):
+        add_to_flag("BETA", "tenant", 3)
+    assert not has_flag(3)

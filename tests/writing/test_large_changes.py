@@ -11,11 +11,23 @@ from hypothesis import HealthCheck, given
 from hypothesis import settings as hypothesis_settings
 from hypothesis import strategies as st
 
-from raft_config import config, history
-from raft_config.exceptions import ConflictError, InvalidCommandError, OutcomeUnknownError
+from raft_config import config, history, proposals
+from raft_config.exceptions import (
+    ConflictError,
+    InvalidCommandError,
+    NotPendingError,
+    OutcomeUnknownError,
+)
+from raft_config.models import ScheduledChange
 from raft_config.node.node import get_node
 from raft_config.schema import Setting
-from raft_config.state_machine import CombineParts, Command, decode_command, encode_command
+from raft_config.state_machine import (
+    CancelSchedule,
+    CombineParts,
+    Command,
+    decode_command,
+    encode_command,
+)
 from raft_config.state_machine.packing import PACKED_VERSION
 from raft_config.writing import delivery, large_changes
 from raft_config.writing.large_changes import split_into_parts
@@ -93,6 +105,37 @@ def test_without_an_answer_to_the_last_entry_the_same_request_finishes_it(monkey
     config.update(TEXTS, request_id="once")
     assert {name: config[name] for name in TEXTS} == TEXTS
     assert history.scheduled() == []
+
+
+def test_large_change_whose_part_was_cancelled_changes_nothing(monkeypatch):
+    submit = delivery.send
+
+    def cancel_a_part_first(command, timeout_seconds=None):
+        if isinstance(command, CombineParts):
+            part = ScheduledChange.objects.earliest("pk")
+            with pytest.raises(NotPendingError):
+                proposals.edit_schedule(part.pk, apply_at=None)
+            submit(CancelSchedule("cancel", part.pk))
+        return submit(command, timeout_seconds)
+
+    monkeypatch.setattr(delivery, "send", cancel_a_part_first)
+    with pytest.raises(delivery.UnavailableError, match="A part of this change was cancelled"):
+        config.update(TEXTS)
+    assert ([config[name] for name in TEXTS], history.scheduled()) == (["", "", ""], [])
+
+
+def test_large_change_that_is_refused_at_the_end_leaves_no_parts(monkeypatch):
+    submit = delivery.send
+
+    def refuse(command, timeout_seconds=None):
+        if isinstance(command, CombineParts):
+            raise delivery.UnavailableError("There is no leader.")
+        return submit(command, timeout_seconds)
+
+    monkeypatch.setattr(delivery, "send", refuse)
+    with pytest.raises(delivery.UnavailableError, match="There is no leader"):
+        config.update(TEXTS)
+    assert not ScheduledChange.objects.exists()
 
 
 def test_value_that_no_entry_holds_is_refused_with_its_size_and_the_limit():

@@ -344,3 +344,27 @@ def test_resuming_a_sale_says_what_returns():
         preview(plan_switch("FEE", off=False))[1]
         == "returns: FEE is temporary, and goes back to 5 (9h)."
     )
+
+
+@pytest.mark.parametrize(
+    ("other", "expected"),
+    [(20, ["still_scheduled: Another scheduled change still sets FEE to 20 (1h)."]), (30, [])],
+)
+def test_cancelling_warns_of_another_change_at_that_time_only_if_it_is_equal(other, expected):
+    save(other, 1)
+    lines = preview(plan_cancel(save(20, 1)))
+    assert [line for line in lines if line.startswith("still_scheduled")] == expected
+
+
+def test_price_that_starts_as_a_sale_ends_gets_no_warning():
+    save(20, None, 9)
+    assert preview(in_admin(7, 9)) == [
+        "FEE: 5 → 7",
+        "period: In force from 9h.",
+        "timeline: FEE is 20 until 9h, then 7.",
+    ]
+
+
+def test_consequence_for_the_whole_change_has_no_name_in_its_data():
+    consequences = in_admin(20, None, 9).effects().consequences
+    assert [one.as_data()["name"] for one in consequences] == [None, "FEE", "FEE"]

@@ -15,6 +15,7 @@ WARNING = 'IDS: the default has items of type int, but these are not: ["17"].'
         ([2, "17"], [WARNING]),
         (Conditional([2], {"staff": ["17"]}), [WARNING]),
         ([2, 2.5], []),
+        (None, []),
     ],
 )
 def test_only_items_of_another_type_are_named(settings, tmp_path, value, warnings):

@@ -25,7 +25,7 @@ from raft_config.writing import delivery
 from raft_config.writing.overlaps import nested
 from raft_config.writing.plan import ChangePlan
 from raft_config.writing.reverts import plan_restore
-from raft_config.writing.schedule_changes import plan_edit, plan_end, plan_keep
+from raft_config.writing.schedule_changes import Replacement, plan_edit, plan_end, plan_keep
 from raft_config.writing.trial import Present
 from raft_config.writing.undo import can_undo, plan_undo, undo_in_words
 
@@ -776,3 +776,118 @@ def test_edit_of_an_interrupted_sale_is_undone_under_a_former_name(deploy):
     deploy(FEE=None, COST=Setting(5, renamed_from="FEE"))
 
     assert [[*row.values] for row in history.records.plan_at(index).replaced] == [["COST"]]
+
+
+def test_user_who_may_not_change_a_setting_cannot_undo_its_change():
+    index = config.set("FEE", 7)
+
+    assert can_undo(index, User.objects.create(username="mira", is_superuser=True))
+    assert not can_undo(index, User.objects.create(username="otto"))
+
+
+def test_undo_of_an_early_start_does_not_schedule_a_sale_that_would_be_over(wait):
+    index = made(plan_edit(save(20, 1, 2), apply_at=None, expires_at=None))
+    wait(3)
+
+    made(plan_undo(index))
+
+    assert (timeline(), history.scheduled()) == ("stays 5.", [])
+
+
+def test_undo_of_an_early_start_schedules_nothing_for_a_setting_that_it_does_not_change():
+    planned = save(20, 1, BANNER="new")
+    config.BANNER = "new"
+    undo = plan_undo(made(plan_edit(planned, apply_at=None)))
+    assert "does not fully restore" in warnings(undo)[0]
+
+    made(undo)
+
+    assert (timeline(), history.scheduled()) == ("stays 5.", [])
+
+
+def test_undo_of_a_part_of_an_early_start_does_not_schedule_the_change_again():
+    index = made(plan_edit(save(20, 1, BANNER="new"), apply_at=None))
+
+    made(plan_undo(index).only(["FEE"]))
+
+    assert (config.FEE, config.BANNER, history.scheduled()) == (5, "new", [])
+
+
+def test_undo_does_not_schedule_a_replaced_rollout_without_its_steps():
+    planned = made(replace(plan_rollout("FEE", 3, [("50 %", "1d")]), apply_at=at(1)))
+    undo = plan_undo(made(Replacement.of(ChangePlan({"FEE": 7}), [planned])))
+    assert "does not fully restore" in warnings(undo)[0]
+
+    made(undo)
+
+    assert (timeline(), history.scheduled()) == ("stays 5.", [])
+
+
+def test_cancelled_plan_comes_back_beside_plans_for_another_time_or_setting():
+    index = proposals.cancel_schedule(save(50, 2, 4)).index
+    save(60, 5, 6)
+    config.set("BANNER", "sale", apply_at=at(2), expires_at=at(4))
+
+    made(plan_undo(index))
+
+    assert (
+        timeline() == "is 5 until 2h, then 50 until 4h, then 5 until 5h, then 60 until 6h, then 5."
+    )
+
+
+def test_undo_of_an_extension_keeps_a_flash_sale_that_began_since():
+    _long, short = two_sales()
+    index = made(plan_edit(short, expires_at=at(12)))
+    save(70, None, 1)
+
+    made(plan_undo(index))
+
+    assert timeline() == "is 70 until 1h, then 50 until 3h, then 5."
+
+
+def test_undo_does_not_return_to_a_value_whose_end_is_overdue():
+    save(20, None, 2)
+    index = config.set("FEE", 7, expires_at=at(9))
+    with time_machine.travel(at(3), tick=False):  # no driver has removed that end yet
+        undo = plan_undo(index)
+
+    assert (undo.values, undo.reset) == ({}, ("FEE",))
+
+
+def test_undo_does_not_take_a_cancelled_sale_for_one_that_was_kept(wait):
+    save(20, None, 2)
+    proposals.cancel_schedule(save(20, 20, 21))
+    index = config.set("FEE", 7, expires_at=at(9))
+    wait(3)
+
+    made(plan_undo(index))
+
+    assert timeline() == "stays 5."
+
+
+def test_undo_returns_to_a_value_that_was_kept_despite_other_plans():
+    proposals.keep_for_good(save(20, None, 2))
+    save(9, 20, 21)
+    save(20, 30)
+    index = save(7, None, 9)
+    made(ChangePlan({"FEE": 8}, nests=True))
+
+    assert plan_undo(index).values == {"FEE": 20}
+
+
+def test_undo_brings_no_rollout_back_to_a_setting_that_has_become_a_secret(deploy):
+    made(plan_rollout("BANNER", "new", [("50 %", "1d")]))
+    index = config.reset("BANNER")
+    deploy(BANNER=Setting("none", secret=True))
+
+    undo = plan_undo(index)
+
+    assert (undo.names, undo.rollouts) == (["BANNER"], {})
+
+
+def test_undo_of_a_shortened_sale_that_is_over_does_not_make_the_sale_permanent(wait):
+    index = made(plan_edit(save(20, None, 9), {"FEE": 25}, expires_at=at(2)))
+    wait(3)
+
+    with pytest.raises(InvalidCommandError, match="That temporary value is over"):
+        plan_undo(index)

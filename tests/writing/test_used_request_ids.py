@@ -1,15 +1,18 @@
 """A request id that has stored one change is refused for another. A true retry keeps its answer."""
 
+from datetime import timedelta
 from unittest import mock
 
 import pytest
+import time_machine
 from django.core.files.base import ContentFile
 
-from raft_config import Conditional, Setting, config, exchange, rollouts
+from raft_config import Conditional, Setting, config, exchange, proposals, rollouts
 from raft_config.exceptions import AwaitingApprovalError, InvalidCommandError
 from raft_config.writing import delivery
+from raft_config.writing.plan import ChangePlan
 
-from .test_retries import SOON, STEPS, VERBS, ada, attempts_at, deploy, each_way, version
+from .test_retries import NOW, SOON, STEPS, VERBS, ada, attempts_at, deploy, each_way, version
 
 __all__ = ["ada", "deploy"]
 
@@ -67,6 +70,7 @@ CHANGES_OF_ONE_SETTING = {
     "set": lambda: config.set("OPEN", False, **SAME),
     "set another value": lambda: config.set("OPEN", True, **SAME),
     "schedule": lambda: config.set("OPEN", False, apply_at=SOON, **SAME),
+    "set for a while": lambda: config.set("OPEN", False, expires_at=SOON, **SAME),
     "reset": lambda: config.reset("OPEN", **SAME),
     "switch off": lambda: config.switch_off("OPEN", **SAME),
 }
@@ -77,6 +81,7 @@ CHANGES_OF_ONE_SETTING = {
     [
         ("set", "set another value"),
         ("set", "schedule"),
+        ("set", "set for a while"),
         ("set", "reset"),
         ("set", "switch off"),
         ("schedule", "set"),
@@ -187,3 +192,41 @@ def test_a_retry_is_not_refused_after_its_settings_were_changed_again(name, depl
     status_again, again = next(attempts)
 
     assert (status_again, again["index"]) == (status, first["index"])
+
+
+def test_the_id_of_a_cancellation_does_not_set_the_cancelled_value(deploy):
+    proposals.cancel_schedule(config.set("PRICE", 12, apply_at=SOON), **SAME)
+    with pytest.raises(InvalidCommandError, match=REFUSAL):
+        config.set("PRICE", 12, **SAME)
+
+
+def test_the_id_that_has_kept_a_value_does_not_make_it_temporary(deploy):
+    proposals.keep_for_good(config.set("PRICE", 12, expires_at=SOON), **SAME)
+    with pytest.raises(InvalidCommandError, match=REFUSAL):
+        config.set("PRICE", 12, expires_at=SOON, **SAME)
+
+
+def test_the_id_of_a_scheduled_change_is_refused_for_a_start_that_has_passed(deploy):
+    config.set("PRICE", 12, apply_at=SOON, **SAME)
+    with pytest.raises(InvalidCommandError, match=REFUSAL):
+        config.set("PRICE", 12, apply_at=NOW - timedelta(hours=1), **SAME)
+
+
+@pytest.mark.parametrize("time", ["apply_at", "expires_at"])
+def test_a_retry_keeps_its_answer_after_its_time_has_passed(time, deploy):
+    index = config.set("PRICE", 12, **{time: SOON}, **SAME)
+    with time_machine.travel(SOON + timedelta(hours=1), tick=False):
+        assert config.set("PRICE", 12, **{time: SOON}, **SAME) == index
+
+
+def test_a_retry_keeps_its_answer_while_its_value_waits_for_a_temporary_one_to_end(deploy):
+    config.set("PRICE", 5, expires_at=SOON)
+    plan = ChangePlan({"PRICE": 12}, nests=True)
+    index = plan.propose(**SAME).index
+    assert (plan.propose(**SAME).index, config.PRICE) == (index, 5)
+
+
+def test_a_retry_keeps_its_answer_if_the_stored_value_cannot_be_read_any_more(declare):
+    index = config.set("PRICE", 12, **SAME)
+    declare(PRICE=Setting(["free"]))
+    assert config.set("PRICE", ["12"], **SAME) == index
