@@ -69,10 +69,9 @@ def _json_object(text: str) -> Any:
     if not text.startswith("{"):
         return None
     try:
-        value = json.loads(text)
+        return json.loads(text)
     except ValueError:
         return None
-    return value if isinstance(value, dict) else None
 
 
 def _by_key(old: dict[str, Any], new: dict[str, Any], prefix: str = "") -> Iterator[Part]:
