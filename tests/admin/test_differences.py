@@ -105,3 +105,18 @@ def test_line_of_a_list_keeps_a_few_words_around_each_difference():
 def test_line_of_a_list_does_not_cut_the_preview_of_a_file():
     preview = mark_safe(f'<img src="{"x" * 500}">')  # noqa: S308 - our own
     assert [part.text for part in shortened(difference("none", preview))] == ["none", preview]
+
+
+def test_short_phrase_that_grows_into_a_long_text_is_marked_as_kept():
+    assert marked(difference("Good morning.", OLD)) == f"Good morning.[+{OLD[13:]}+]"
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "shown"),
+    [
+        ("a, one", "a two", "a[-,-] [-one-][+two+]"),
+        ("a one", "a, two", "a[+,+] [-one-][+two+]"),
+    ],
+)
+def test_space_after_a_mere_removal_or_addition_is_not_marked(old, new, shown):
+    assert marked(difference(f"{OLD} {old}", f"{OLD} {new}")) == f"{OLD} {shown}"

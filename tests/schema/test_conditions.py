@@ -19,8 +19,11 @@ from raft_config.schema import Conditional, SchemaError
 from raft_config.schema.conditions import Clause, Condition, parse_condition
 from raft_config.schema.conditions.checks import distinct_conditions
 from raft_config.schema.conditions.localized import audience
+from raft_config.schema.conditions.mistakes import guess_intended_condition
+from raft_config.schema.conditions.redundancy import MAX_COMPARED, redundant_rules
 
 Plan = Enum("Plan", {"PRO": "pro", "SEATS": 5, "NONE": 0})
+Tier = Enum("Tier", {"GOLD": "au"}, type=str)
 
 
 def values(when, salt="X", count=3000, **known):
@@ -92,11 +95,16 @@ def values(when, salt="X", count=3000, **known):
         ("version at least 2.0.0", {"version": "2.0.0-SNAPSHOT"}, False),
         ("version at least 2.0.0", {"version": "2.0.0+7"}, True),
         ("version at least 2.0.0", {"version": "2.0.0-post1"}, True),
+        ("balance at least -5", {"balance": "3"}, True),
+        ("balance at most -5", {"balance": "3"}, False),
+        ("tier is au", {"tier": Tier.GOLD}, True),
+        ("decade is '90s", {"decade": "'90s"}, True),
         # As the first release with conditions read them.
         ("orders is greater than 10", {"orders": 11}, False),
         ("orders is greater than 10", {"orders": "greater than 10"}, True),
         ("game is set", {"game": "over"}, False),
         ("plan is Plan.PRO", {"plan": Plan.PRO}, True),
+        ("tier is Tier.GOLD", {"tier": Tier.GOLD}, True),
         ("joined at least 2024", {"joined": "2024-12-30"}, True),
         ("not after and contains", {"contains": True}, True),
         ("100 %", {}, True),
@@ -144,6 +152,7 @@ def test_any_text_can_be_an_operand(operator, operands):
         (["age at least 30 and age before 20"], "never holds"),
         (["country is CH and country is not ch"], "never holds"),
         (["staff and not authenticated"], "never holds"),
+        (["user is ada and user is bob"], "never holds"),
         (["authenticated", "staff"], "never reached"),
         (["plan is one of pro, team", "plan is Pro"], "never reached"),
         (["language is de", "language is de-ch"], "never reached"),
@@ -180,6 +189,8 @@ def test_conditions_that_cannot_do_what_they_say_are_refused(texts, problem):
         ["100 % of tenant", "60 %", "60 % of plan", "staff"],
         ["ip contains .0.0", "ip is 10.0.0.0/8", "age at least 5", "age at least 6h"],
         ["33.3 %", "33.3 %", "33.4 %"],
+        ["user is one of ada, bob and user is one of bob, eve"],
+        ["user is not ada", "user is one of ada, bob"],
         ["country is CH and 80 %", "country is DE and 80 %", "10 %", "100 %"],
     ],
 )
@@ -301,6 +312,7 @@ def test_object_without_a_key_is_compared_by_its_text():
     ("text", "is_new"),
     [
         ("joined before 2030-01-01", False),
+        ("balance at least -5", False),
         ("version at least 2.0.0-SNAPSHOT", True),
         ("waffle_cookie is x", True),
     ],
@@ -345,3 +357,27 @@ def test_only_rules_about_nodes_apply_outside_of_a_request():
 def test_visitor_without_an_id_is_told_the_share_that_would_decide(rules, deciding):
     visitor = SimpleNamespace(visitor_id="", attribute={"plan": "pro"}.get)
     assert Conditional(0, rules).share_for(visitor) == deciding
+
+
+@pytest.mark.parametrize(
+    ("text", "meant"),
+    [
+        ("orders is greater than 10", "orders more than 10"),
+        ("title is has a value", ""),
+        ("orders is between 1 to 5", "orders at least 1 and orders at most 5"),
+        ("orders is from 1 to many", ""),
+        ("orders is from few to 5", ""),
+        ("orders is not between 1 to 5", ""),
+        ("country is CH;;DE;", "country is one of CH, DE"),
+    ],
+)
+def test_other_condition_is_suggested_only_if_it_would_work(text, meant):
+    [clause] = parse_condition(text).clauses
+    assert guess_intended_condition(clause, clause.operands[0]) == meant
+
+
+@pytest.mark.parametrize(("last", "is_redundant"), [({}, True), ({"staff": 1}, False)])
+def test_rule_is_not_called_redundant_if_a_later_one_was_not_compared(last, is_redundant):
+    others = {f"user is u{number}": 1 for number in range(MAX_COMPARED)}
+    found = redundant_rules(Conditional(0, {"user is ada": 0, **others, **last}))
+    assert found == ({parse_condition("user is ada"): None} if is_redundant else {})

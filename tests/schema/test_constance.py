@@ -2,6 +2,7 @@
 
 import copy
 import datetime as dt
+import enum
 from decimal import Decimal
 
 import pytest
@@ -14,7 +15,7 @@ from django.utils.translation import gettext_lazy
 
 from raft_config import config
 from raft_config.exceptions import ConfigurationError
-from raft_config.schema import declared, groups, problems
+from raft_config.schema import Setting, declared, groups, problems
 
 # The example of constance's documentation, with each shape that its pages show.
 CONSTANCE_ADDITIONAL_FIELDS = {
@@ -220,3 +221,51 @@ def test_a_named_field_that_cannot_be_right_is_refused(spec, problem):
 def test_a_named_field_comes_before_a_kind_of_that_name():
     with paste(SETTINGS={"A": ("x", "", "email")}, FIELDS={"email": ["django.forms.CharField"]}):
         assert problems() == []
+
+
+@pytest.mark.parametrize(
+    ("declaration", "kind"),
+    [
+        (Setting(None, type="image"), "image"),
+        (Setting("logo.png", type="image"), "str"),
+        ((None, "", "image"), "str"),
+        (Setting(None, type="photo"), "str"),
+    ],
+)
+def test_named_upload_field_holds_a_path_unless_the_built_in_kind_is_meant(declaration, kind):
+    upload = ["django.forms.ImageField"]
+    with paste(SETTINGS={"LOGO": declaration}, FIELDS={"image": upload, "photo": upload}):
+        assert declared()["LOGO"].kind_name == kind
+
+
+def test_path_of_an_upload_keeps_only_the_options_that_a_text_can_have():
+    options = {"allow_empty_file": True, "required": False, "widget": "django.forms.FileInput"}
+    fields = {"upload": ["django.forms.FileField", options]}
+    with paste(SETTINGS={"TERMS": ("terms.pdf", "", "upload")}, FIELDS=fields):
+        field = declared()["TERMS"].formfield()
+    assert (type(field.widget), field.required) == (forms.TextInput, False)
+
+
+def test_widget_of_a_named_field_may_be_an_instance():
+    fields = {"notes": ["django.forms.CharField", {"widget": forms.Textarea({"rows": 7})}]}
+    with paste(SETTINGS={"A": ("x", "", "notes")}, FIELDS=fields):
+        widget = declared()["A"].formfield().widget
+    assert (type(widget), widget.attrs["rows"]) == (forms.Textarea, 7)
+
+
+@pytest.mark.parametrize(
+    ("default", "widget"),
+    [("au", forms.Textarea), (enum.Enum("Tier", {"GOLD": "au"}, type=str).GOLD, forms.Select)],
+)
+def test_string_gets_a_textarea_unless_it_is_a_member_of_an_enum(default, widget):
+    with paste(SETTINGS={"A": (default, "")}):
+        assert type(declared()["A"].formfield().widget) is widget
+
+
+def test_misspelt_type_gets_the_name_of_a_field_also_beside_fields_for_python_types():
+    fields = {list: ["django.forms.JSONField"], "postcode": ["django.forms.CharField"]}
+    with (
+        paste(SETTINGS={"A": ("x", "", "postcod")}, FIELDS=fields),
+        pytest.raises(ConfigurationError, match="Did you mean 'postcode'"),
+    ):
+        declared()

@@ -16,6 +16,7 @@ from raft_config.conf import get_config
 from raft_config.exceptions import ConfigurationError
 from raft_config.schema import (
     KINDS,
+    Conditional,
     SchemaError,
     Setting,
     declared,
@@ -303,3 +304,21 @@ def test_every_kind_can_be_a_secret():
     for name in KINDS:
         setting = Setting(None, type=name, secret=True, choices=[("a", "A")])
         assert setting.decode(setting.encode(None)) is None
+
+
+def test_disabled_field_of_a_secret_ignores_what_is_sent():
+    field = PASSWORD.formfield(disabled=True)
+    assert not field.has_changed(None, "hunter2")
+    assert field.clean("hunter2") is None
+
+
+def test_secret_takes_a_conditional_value_only_without_conditions():
+    assert PASSWORD.clean(Conditional("hunter2")) == Conditional("hunter2")
+    with pytest.raises(ValidationError, match="the same for everybody"):
+        PASSWORD.clean(Conditional("hunter2", {"staff": "other"}))
+
+
+def test_stored_secret_without_a_token_is_unreadable_and_needs_no_new_key():
+    text = '{"type":"secret","value":5}'
+    assert not PASSWORD.can_decode(text)
+    assert not needs_reencryption(text)

@@ -1,6 +1,7 @@
 """Several choices, any form field, and types that a project registers."""
 
 import datetime as dt
+import enum
 import fractions
 import json
 from dataclasses import replace
@@ -13,7 +14,7 @@ from django.core.exceptions import ValidationError
 from django.core.validators import MaxValueValidator
 from django.http import QueryDict
 from django.test import override_settings
-from django.utils import timezone
+from django.utils import timezone, translation
 
 from raft_config.exceptions import ConfigurationError
 from raft_config.schema import (
@@ -96,6 +97,15 @@ def test_an_instant_without_a_zone_is_in_the_time_zone_of_the_site(given):
         assert Setting(noon).clean(given) == noon
     with override_settings(TIME_ZONE="Europe/Berlin", USE_TZ=False):
         assert Setting(noon).clean(given) == dt.datetime(2024, 7, 1, 14)  # noqa: DTZ001
+
+
+@pytest.mark.parametrize(
+    ("initial", "ticked", "is_changed"),
+    [(None, None, False), (None, ["s"], True), (["s"], None, True), ([5, "s"], ["s", "5"], False)],
+)
+def test_several_choices_are_changed_only_if_other_boxes_are_ticked(initial, ticked, is_changed):
+    field = Setting(None, type="choices", choices=SIZES).formfield()
+    assert field.has_changed(initial, ticked) is is_changed
 
 
 def test_choices_need_choices():
@@ -232,6 +242,128 @@ def test_a_form_field_whose_values_change_their_type_is_refused_at_the_change():
         Setting("x", type=Lax).clean("five")
 
 
+def test_form_field_keeps_its_own_date_formats():
+    def day_first():
+        return forms.DateField(input_formats=["%d/%m/%Y"])
+
+    setting = Setting(dt.date(2030, 1, 1), type=day_first)
+    assert setting.parse("03/04/2030") == dt.date(2030, 4, 3)
+
+
+@pytest.mark.parametrize(("own", "shown"), [(None, "2030-01-31"), ("%d.%m.%Y", "31.01.2030")])
+def test_date_is_shown_in_the_iso_format_unless_its_widget_has_another(own, shown):
+    day = dt.date(2030, 1, 31)
+    setting = Setting(day, type=lambda: forms.DateField(widget=forms.DateInput(format=own)))
+    with translation.override("fr"):
+        assert setting.formfield().widget.format_value(day) == shown
+
+
+def test_form_field_keeps_its_own_message():
+    messages = {"invalid": "Which day?"}
+    setting = Setting(dt.date.min, type=lambda: forms.DateField(error_messages=messages))
+    with pytest.raises(ValidationError) as caught:
+        setting.parse("soon")
+    assert caught.value.messages == ["Which day?"]
+
+
+@pytest.mark.parametrize(("declared_help", "shown"), [("", "Of the field"), ("Ours", "Ours")])
+def test_form_field_keeps_its_help_unless_the_setting_has_one(declared_help, shown):
+    setting = Setting("x", declared_help, type=lambda: forms.CharField(help_text="Of the field"))
+    assert setting.formfield().help_text == shown
+
+
+def test_json_field_of_a_dict_shows_a_string_in_quotes():
+    field = Setting({"a": 1}, type=forms.JSONField).formfield()
+    assert field.prepare_value("text") == '"text"'
+
+
+def test_form_field_with_several_inputs_accepts_its_parts():
+    class Pair(forms.MultiValueField):
+        def __init__(self):
+            super().__init__([forms.IntegerField(), forms.IntegerField()])
+
+        def compress(self, data_list):
+            return data_list
+
+    assert Setting([1, 2], type=Pair).clean(["3", "4"]) == [3, 4]
+
+
+def test_type_error_of_a_form_field_is_not_hidden():
+    class Broken(forms.Field):
+        def prepare_value(self, value):
+            return "fine"
+
+        def to_python(self, value):
+            return value + 1 if value == "other" else value
+
+    with pytest.raises(TypeError):
+        Setting("fine", type=Broken).clean("other")
+
+
+@pytest.mark.parametrize(("coerce", "default", "empty"), [(str, "a", ""), (int, 1, None)])
+def test_empty_typed_choice_is_none_unless_the_choices_are_strings(coerce, default, empty):
+    def field():
+        return forms.TypedChoiceField(coerce=coerce, choices=[(default, "A")], required=False)
+
+    assert Setting(default, type=field).parse("") == empty
+
+
+@pytest.mark.parametrize("options", [{"required": True}, {"required": False, "empty_value": 0}])
+def test_typed_choice_that_cannot_be_none_does_not_read_an_empty_string(options):
+    def field():
+        return forms.TypedChoiceField(coerce=int, choices=[(1, "One")], **options)
+
+    setting = Setting(1, type=field)
+    assert not setting.nullable
+    assert not setting.can_decode('{"type":"text","value":""}')
+
+
+@pytest.mark.parametrize(("coerce", "item"), [(int, 1), (Decimal, Decimal(1))])
+def test_several_typed_choices_keep_their_type(coerce, item):
+    def field():
+        return forms.TypedMultipleChoiceField(coerce=coerce, choices=[(1, "One")], required=False)
+
+    setting = Setting([], type=field)
+    assert repr(setting.decode(setting.encode(setting.clean(["1"])))) == repr([item])
+
+
+def test_typed_choice_whose_values_have_no_known_type_is_stored_as_a_string():
+    setting = Setting(None, type=lambda: forms.TypedChoiceField(coerce=complex, choices=[(1, "1")]))
+    assert setting.kind_name == "str"
+
+
+def querying(field_class):
+    class Querying(field_class):
+        def __init__(self):
+            super().__init__(help_text=f"For {User.objects.count()} users")
+
+    return Querying
+
+
+@pytest.mark.parametrize(
+    ("field_class", "default", "kind"),
+    [
+        (forms.CharField, 5, "str"),
+        (forms.IntegerField, 5, "int"),
+        (forms.Field, None, "str"),
+        (forms.Field, ["a"], "list"),
+    ],
+)
+@pytest.mark.django_db
+def test_form_field_that_needs_the_database_gets_its_type_without_it(
+    field_class, default, kind, django_assert_num_queries
+):
+    with django_assert_num_queries(0):
+        setting = Setting(default, type=querying(field_class))
+        assert (setting.kind_name, setting.kind.stored) == (kind, KINDS[kind].stored)
+
+
+def test_malformed_json_is_not_passed_to_a_field_that_reads_no_text():
+    setting = Setting(["a"], type=forms.Field)
+    with pytest.raises(ValidationError, match="Enter JSON"):
+        setting.parse("a b")
+
+
 # -- types of the project
 
 
@@ -290,6 +422,17 @@ def test_registered_kind_makes_a_new_form_field_for_each_value():
         setting.clean("four")
     longest[0] = 4
     assert setting.clean("four") == "four"
+
+
+@pytest.mark.usefixtures("_ratio")
+def test_enum_with_a_registered_kind_is_stored_as_that_kind_says():
+    Size = enum.Enum("Size", {"SMALL": (1, 2)})  # noqa: N806 - a class
+    reads = {"size": lambda name: Size[name]}
+    kind = replace(RATIO, stored="size", reads=reads, dump=lambda value: Size(value).name)
+    register_kind("size", kind, Size)
+    setting = Setting(None, type=Size)
+    assert setting.encode(Size.SMALL) == '{"type":"size","value":"SMALL"}'
+    assert setting.decode('{"type":"size","value":"SMALL"}') is Size.SMALL
 
 
 @pytest.mark.usefixtures("_ratio")

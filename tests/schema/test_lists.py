@@ -449,3 +449,32 @@ def test_object_in_a_file_is_not_taken_for_the_list_of_its_keys(setting):
 def test_member_that_is_typed_as_a_number_is_found_by_its_label_first():
     floors = IntegerChoices("Floors", {"GROUND": (0, "1")})
     assert list_of(floors).parse("1") == [floors.GROUND]
+
+
+def test_stored_item_that_is_no_member_is_refused_with_the_name_of_the_enum():
+    with pytest.raises(SchemaError, match="has an item that is not of type Mode"):
+        list_of(Mode).decode('{"type":"json","value":["gone"]}')
+
+
+@pytest.mark.parametrize(
+    ("default", "typed", "value"),
+    [([], "(empty)", []), (None, "(empty)", None), (None, "", None), (None, "1\n2", [1, 2])],
+)
+def test_field_of_a_list_gives_none_only_without_items_and_if_it_may(default, typed, value):
+    assert Setting(default, type=list[int]).formfield().clean(typed) == value
+
+
+def test_comma_between_members_is_never_a_decimal_comma():
+    rate = enum.Enum("Rate", {"LOW": Decimal(2), "HIGH": Decimal(50)})
+    assert list_of(rate).parse("2,50") == [rate.LOW, rate.HIGH]
+
+
+def test_item_that_is_no_member_any_more_is_shown_as_it_is():
+    assert display(list_of(Mode), [Mode.SAFE, "gone"]) == "safe, gone"
+
+
+def test_list_of_dates_that_contains_itself_is_refused():
+    endless = [EVE]
+    endless.append(endless)
+    with pytest.raises(SchemaError, match="nested more than"):
+        Setting([EVE]).encode(endless)

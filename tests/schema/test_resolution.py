@@ -184,6 +184,15 @@ def test_clean_of_the_project_gets_the_values_of_each_condition():
             clean_together({"LOW": Conditional(2, {"staff": 9})}, lambda: in_force)
 
 
+def test_clean_does_not_get_the_conditions_that_a_change_replaces():
+    settings = {"LOW": Setting(1), "HIGH": Setting(5)}
+    seen = []
+    in_force = {"LOW": Conditional(1, {"staff": 4}), "HIGH": 5}
+    with override_settings(RAFT_CONFIG={"SETTINGS": settings, "CLEAN": seen.append}):
+        clean_together({"LOW": 2, "HIGH": 3}, lambda: in_force)
+    assert seen == [{"LOW": 2, "HIGH": 3}]
+
+
 def test_clean_gets_copies_of_lists():
     def sort(values):
         values["TAGS"].sort()

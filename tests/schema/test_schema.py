@@ -15,6 +15,7 @@ from django.core.exceptions import ValidationError
 from django.core.validators import MaxValueValidator, MinLengthValidator
 from django.http import QueryDict
 from django.test import override_settings
+from django.utils import translation
 from django.utils.translation import gettext_lazy
 from hypothesis import given
 from hypothesis import strategies as st
@@ -569,6 +570,26 @@ def test_declared_is_kept_until_the_setting_changes():
         with declare(B=Setting(5)):
             assert list(declared()) == ["B"]
         assert list(declared()) == ["A"]
+
+
+def test_translated_default_of_a_number_is_cleaned(settings):
+    settings.RAFT_CONFIG = {"SETTINGS": {"A": Setting(gettext_lazy("5"), type=int)}}
+    assert repr(declared()["A"].default) == "5"
+
+
+@pytest.mark.parametrize(
+    ("rollout", "value"), [({"before": None}, "Ja"), ({"before": "a value"}, "Yes"), (None, "Yes")]
+)
+def test_rollout_from_a_translated_default_leaves_each_visitor_their_language(rollout, value):
+    setting = Setting(gettext_lazy("Yes"))
+    text = json.dumps({"type": "text", "value": "Yes", "rollout": rollout})
+    with translation.override("de"):
+        assert setting.decode(text) == value
+        assert setting.decode_given(text) == value
+
+
+def test_list_that_mentions_a_rollout_is_no_stored_value():
+    assert not Setting(gettext_lazy("Yes")).can_decode('[{"rollout":{}}]')
 
 
 def test_a_translated_default_stays_lazy():

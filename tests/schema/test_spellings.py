@@ -162,3 +162,45 @@ def test_empty_variable_counts_for_lazy_choices_if_the_setting_may_be_empty(
 def test_text_that_looks_like_a_duration_stays_as_it_is_declared(settings):
     settings.RAFT_CONFIG = {"SETTINGS": {"OPENS": Setting("1:30")}}
     assert declared()["OPENS"].default == "1:30"
+
+
+@pytest.mark.parametrize("text", ["13/04/2030", "04/13/2030"])
+def test_date_with_slashes_is_read_if_only_one_number_can_be_the_month(text):
+    assert Setting(dt.date.min).parse(text) == dt.date(2030, 4, 13)
+
+
+def test_date_with_slashes_is_read_if_both_orders_mean_the_same():
+    assert Setting(dt.date.min).parse("4/4/2030") == dt.date(2030, 4, 4)
+
+
+@pytest.mark.parametrize(
+    ("text", "problem"),
+    [
+        ("03/12/2030", "“03/12/2030” has two meanings. Write 2030-03-12 or 2030-12-03."),
+        ("00/04/2030", "Enter a date like 2030-01-31."),
+    ],
+)
+def test_other_date_with_slashes_is_refused(text, problem):
+    with pytest.raises(ValidationError) as raised:
+        Setting(dt.date.min).parse(text)
+    assert raised.value.messages == [problem]
+
+
+def test_time_may_name_utc_on_a_site_in_utc(settings):
+    settings.TIME_ZONE = "UTC"
+    assert Setting(dt.time.min).parse("08:30 UTC") == dt.time(8, 30)
+
+
+@pytest.mark.parametrize(
+    ("zone", "text"), [("UTC", "08:30 UTC+02:00"), ("Asia/Tokyo", "08:30 UTC")]
+)
+def test_time_in_another_zone_than_that_of_the_site_is_refused(settings, zone, text):
+    settings.TIME_ZONE = zone
+    with pytest.raises(ValidationError, match="Enter a time like"):
+        Setting(dt.time.min).parse(text)
+
+
+def test_empty_text_is_a_boolean_only_where_none_is_allowed():
+    assert Setting(None, type=bool).parse("") is None
+    with pytest.raises(ValidationError, match="Enter true or false"):
+        Setting(default=True).parse("")
