@@ -42,16 +42,16 @@ def require_known_keys(node: Node, texts: Iterable[str]) -> None:
         )
 
 
-def lacks_key(*, scheduled: bool = False) -> bool:
-    """Whether this process lacks the key of a current value or, with `scheduled`, a future one."""
+def lacks_key() -> bool:
+    """Whether this process lacks the key of a current or a scheduled value."""
     try:
         loaded = latest()
     except ConfigurationError:  # the checks report it
         return False
     if loaded.lacks_key:
         return True
-    looks_ahead = scheduled and any(setting.secret for setting in loaded.declared.values())
-    return looks_ahead and bool(undecryptable({}, history.scheduled()))
+    has_secrets = any(setting.secret for setting in loaded.declared.values())
+    return has_secrets and bool(undecryptable({}, history.scheduled()))
 
 
 def undecryptable(values: Mapping[str, Value], scheduled: Iterable[Scheduled]) -> list[str]:

@@ -221,7 +221,7 @@ def own_facts(
         verifies=tuple(signer.key_ids) if signer else (),
         key_ids=key_ids(),
         approval_hash=approval_hash(),
-        lacks_key=lacks_key(scheduled=True),
+        lacks_key=lacks_key(),
         peers=tuple(node.config.peers),
         members=tuple(configuration.by_id),
         member_incarnations=incarnations,
