@@ -14,12 +14,20 @@ from raft_config import config
 from raft_config.schema import Conditional, Setting
 from raft_config.testing import override_config
 
+from ..support.single_node import store
 from .conftest import SECRET, SETTINGS, Bearer, change, problem
 
 
 def rows(response):
     assert response.status_code == 200, response.data
     return {row["name"]: row for row in response.data["settings"]}
+
+
+def test_list_has_the_newest_values_although_the_request_is_pinned(api):
+    change({"MAX_ITEMS": 30})
+    with config.pinned():
+        store(MAX_ITEMS=40)
+        assert (rows(api.get())["MAX_ITEMS"]["value"], config.MAX_ITEMS) == (40, 30)
 
 
 def test_stored_value_that_cannot_be_read_is_a_problem_of_its_setting(api, site):

@@ -119,3 +119,14 @@ def test_migrate_makes_the_permissions_of_new_groups_once(settings):
             ("change_group_brand-new", "raft_config"),
             ("view_group_brand-new", "raft_config"),
         ]
+
+
+def test_no_permission_is_made_in_a_database_that_a_router_keeps_users_out_of(settings):
+    class WithoutUsers:
+        def allow_migrate(self, _alias, app_label, **_hints):
+            return app_label != "auth"
+
+    settings.RAFT_CONFIG = {"SETTINGS": {"NEW": Setting(1, group="Brand new")}}
+    settings.DATABASE_ROUTERS = [WithoutUsers()]
+    create_group_permissions(apps.get_app_config("raft_config"), apps)
+    assert not Permission.objects.filter(codename__endswith="_group_brand-new").exists()

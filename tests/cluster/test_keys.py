@@ -6,6 +6,7 @@ import pytest
 from django.utils import timezone
 
 from raft_config import Setting, config, health
+from raft_config.cluster import describe
 from raft_config.exceptions import InvalidCommandError
 from raft_config.node.node import get_node
 from raft_config.schema.encryption import key_ids
@@ -59,6 +60,16 @@ def test_scheduled_secret_is_reported_before_it_is_due(use):
     use(NEW)
     assert found("error") == {("node", "key-missing")}
     assert health.check().is_ready
+
+
+def test_scheduled_secret_needs_no_key_where_the_environment_decides(use, settings, monkeypatch):
+    config.set("KEY", "sk_1", apply_at=timezone.now() + timedelta(days=1))
+    use(NEW)
+    assert describe(get_node()).lacks_key
+    monkeypatch.setenv("SHOP_KEY", "sk_2")
+    declared = {"KEY": Setting("", secret=True, env="SHOP_KEY")}
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    assert not describe(get_node()).lacks_key
 
 
 def test_backup_from_before_a_rotation_needs_its_key_or_force(use, tmp_path, monkeypatch):

@@ -10,9 +10,12 @@ from django.test import Client
 from django.test.utils import CaptureQueriesContext
 from django.urls import reverse
 
+from raft_config import Setting, config
 from raft_config.cluster import describe
 from raft_config.cluster.report.findings import DATABASE_FAULTS
 from raft_config.core.events import Propose
+from raft_config.exceptions import OutcomeUnknownError, UnavailableError
+from raft_config.node.node import get_node
 from raft_config.state_machine import Command
 from raft_config.storage.queries import vendor_of
 from raft_config.storage.write_faults import WriteFault, classify_fault
@@ -58,6 +61,34 @@ def test_node_says_to_migrate_if_the_row_lacks_a_column(leader, watching):
             read_index()
     finally:
         execute("ALTER TABLE raft_config_node RENAME COLUMN later TO rest_seconds")
+
+
+@pytest.fixture
+def single_site(settings, tmp_path, transactional_db):
+    settings.RAFT_CONFIG = {"SETTINGS": {"LIMIT": Setting(1)}, "VERSION_FILE": tmp_path / "v"}
+    config.LIMIT = 2
+    return get_node()
+
+
+def test_single_site_knows_that_a_read_only_database_has_stored_nothing(single_site):
+    with read_only(), pytest.raises(UnavailableError, match="Nothing was changed"):
+        config.LIMIT = 3
+    assert config.LIMIT == 2
+
+
+def test_database_that_fails_after_the_commit_leaves_the_outcome_unknown(single_site, monkeypatch):
+    def fail(*_):
+        raise OperationalError("attempt to write a readonly database")
+
+    monkeypatch.setattr(single_site, "wait_until_applied", fail)
+    with pytest.raises(OutcomeUnknownError):
+        config.LIMIT = 3
+    assert config.LIMIT == 3
+
+
+def test_member_of_a_cluster_cannot_know_that_nothing_was_stored(leader):
+    with read_only(), pytest.raises(OutcomeUnknownError):
+        submit(Command("first", values={"LIMIT": "1"}))
 
 
 def test_other_nodes_learn_of_the_fault(leader, peers):

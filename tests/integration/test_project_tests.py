@@ -3,17 +3,22 @@
 import re
 import shutil
 import socket
+import unittest
 from unittest import mock
 
 import pytest
 from django.core.exceptions import ValidationError
+from django.db import transaction
 from django.http import HttpResponse
+from django.test import SimpleTestCase, TestCase, TransactionTestCase
 
-from raft_config import Conditional, config
+from raft_config import Conditional, compat, config, pytest_plugin
+from raft_config.exceptions import InvalidCommandError
 from raft_config.middleware import settings_for_visitor
 from raft_config.models import StoredValue
 
 from ..support.project import HEADER, ROOT, Project
+from .test_testing import problems, run
 
 CLUSTER = """
 RAFT_CONFIG |= {
@@ -246,6 +251,100 @@ def test_mocks_nest_and_store_nothing(declared, transactional_db):
 def test_setting_cannot_be_deleted(declared):
     with pytest.raises(AttributeError, match=r"config\.reset"):
         del config.MAX_ITEMS
+
+
+def test_undeclared_setting_cannot_be_deleted_either(declared):
+    with pytest.raises(AttributeError, match="no setting MAX_ITEM"):
+        del config.MAX_ITEM
+
+
+@pytest.fixture
+def in_a_project(declared, monkeypatch):
+    """The app treats this test as one of a project."""
+    monkeypatch.setattr(compat, "notices_tests", True)
+    yield
+    pytest_plugin.pytest_runtest_logfinish()
+
+
+@pytest.mark.parametrize(
+    ("base", "databases", "source"),
+    [
+        (unittest.TestCase, {"default"}, "layer"),
+        (SimpleTestCase, {"default"}, "layer"),
+        (TestCase, {"default"}, "layer"),
+        (TransactionTestCase, set(), "layer"),
+        (TransactionTestCase, {"default"}, "database"),
+    ],
+)
+@pytest.mark.usefixtures("in_a_project", "transactional_db")
+def test_assignment_is_stored_only_by_a_class_that_flushes_the_database(
+    monkeypatch, base, databases, source
+):
+    monkeypatch.delenv("PYTEST_CURRENT_TEST")
+    seen = []
+
+    def assign(_self):
+        config.MAX_ITEMS = 5
+        is_stored = bool(databases) and StoredValue.objects.exists()
+        seen.append((config.MAX_ITEMS, "database" if is_stored else "layer"))
+
+    case = type("Case", (base,), {"databases": databases, "test_assignment": assign})
+
+    assert problems(run(case)) == []
+    assert (seen, config.MAX_ITEMS) == ([(5, source)], 20)
+
+
+def test_assignment_in_set_up_class_lasts_until_the_end_of_the_class(in_a_project):
+    seen = []
+
+    class Case(unittest.TestCase):
+        @classmethod
+        def setUpClass(cls):
+            config.MAX_ITEMS = 5
+
+        def test_first(self):
+            seen.append(config.MAX_ITEMS)
+            config.MAX_ITEMS = 6
+
+        def test_second(self):
+            seen.append(config.MAX_ITEMS)
+
+    assert problems(run(Case)) == []
+    assert (seen, config.MAX_ITEMS) == ([5, 5], 20)
+
+
+@pytest.mark.parametrize("owner", [object, "no class"])
+def test_assignment_in_another_function_named_set_up_class_lasts_for_the_test(in_a_project, owner):
+    def setUpClass(cls):
+        config.MAX_ITEMS = 5
+
+    setUpClass(owner)
+    assert config.MAX_ITEMS == 5
+    pytest_plugin.pytest_runtest_logfinish()
+    assert config.MAX_ITEMS == 20
+
+
+def test_assignment_of_a_test_that_commits_is_stored_unless_the_setting_is_mocked(
+    in_a_project, transactional_db
+):
+    with mock.patch.object(config, "MAX_ITEMS", 3):
+        config.MAX_ITEMS = 4
+        assert (config.MAX_ITEMS, StoredValue.objects.count()) == (4, 0)
+    config.MAX_ITEMS = 5
+    assert (config.MAX_ITEMS, StoredValue.objects.count()) == (5, 1)
+
+
+def test_assignment_in_a_transaction_of_the_project_is_refused_as_in_production(in_a_project, db):
+    with transaction.atomic(), pytest.raises(InvalidCommandError, match="within transaction"):
+        config.MAX_ITEMS = 5
+    config.MAX_ITEMS = 6
+    assert (config.MAX_ITEMS, StoredValue.objects.count()) == (6, 0)
+
+
+def test_assignment_between_tests_is_a_real_change(in_a_project, db, monkeypatch):
+    monkeypatch.delenv("PYTEST_CURRENT_TEST")
+    with pytest.raises(InvalidCommandError, match="within transaction"):
+        config.MAX_ITEMS = 5
 
 
 def test_conditions_hold_when_a_test_overrides_the_middleware(declared, settings, rf):

@@ -79,6 +79,18 @@ def test_read_before_the_models_are_there_leaves_later_ones_alone(node, monkeypa
     assert config.LIMIT == 20
 
 
+@pytest.mark.filterwarnings("ignore:Accessing the database during app initialization")
+def test_values_that_are_read_while_the_apps_get_ready_are_not_kept(node, monkeypatch):
+    """The test runner replaces the database next, and announces that to nobody."""
+    index = store(LIMIT=20)
+    with monkeypatch.context() as starting:
+        starting.setattr(apps, "ready", False)
+        assert config.LIMIT == 20
+    StoredValue.objects.all().delete()
+    Node.objects.update(last_applied=index + 1, commit_index=index + 1, last_log_index=index + 1)
+    assert config.LIMIT == 10
+
+
 def test_read_within_a_loop_over_rows_shows_what_was_changed_meanwhile(node):
     store(LIMIT=20)
     with open_result():

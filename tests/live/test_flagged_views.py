@@ -307,6 +307,15 @@ def test_cache_behind_the_flag_needs_a_key_prefix_on_a_cached_site(caplog):
     assert "key_prefix" in caplog.text
 
 
+@pytest.mark.usefixtures("_cached_site")
+def test_warning_about_the_key_prefix_ends_once_it_is_given(caplog):
+    serve(in_urls(function, unchanged, cache_page(600)))
+    visit(Session="ada")
+    caplog.clear()
+    serve(in_urls(function, unchanged, cache_page(600, key_prefix="beta")))
+    assert (visit(Session="ada").status_code, caplog.messages) == (200, [])
+
+
 def test_response_that_is_made_from_the_views_data_is_private_too():
     operation = flag_required("beta")(lambda _request: {"price": 1})
     serve(lambda request: JsonResponse(operation(request)))
@@ -368,6 +377,13 @@ def test_request_that_a_decorator_makes_for_itself_does_not_use_up_the_check(pla
     serve(place(Api, unchanged, with_own_api_request))
     assert_closed()
     assert_closed(Session="ada", Token="bob")  # DRF prefers the token
+
+
+def test_early_check_of_an_inner_flag_does_not_use_up_the_check_of_the_outer_one():
+    serve(flag_required("beta")(flag_required("other")(recording(Api.as_view()))))
+    with override_config(OTHER=Conditional(False, {"user is bob": True})):
+        response = visit(Session="ada", Token="bob")  # DRF prefers the token
+    assert (response.status_code, events) == (404, ["token", "between"])
 
 
 class Exhausted(BaseThrottle):
@@ -513,6 +529,14 @@ def test_redirect_from_a_view_of_drf_does_not_list_its_methods(method):
     response = visit(accept="text/html")
     assert (response["Location"], response.content, events) == ("/else/", b"", [])
     assert (response.get("Allow"), response["Cache-Control"]) == (None, "private")
+
+
+@pytest.mark.parametrize("inner", [unchanged, recording])
+def test_visitor_without_the_flag_is_redirected_even_if_drf_would_refuse_them(inner):
+    view = subclass(Api, throttle_classes=[Exhausted]).as_view()
+    serve(flag_required("beta", "/else/")(inner(view)))
+    response = visit()
+    assert (response.status_code, response["Location"], events) == (302, "/else/", [])
 
 
 @pytest.mark.parametrize(

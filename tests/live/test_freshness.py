@@ -383,6 +383,23 @@ def test_process_without_values_is_behind(node, monkeypatch):
     assert freshness() == Freshness((Reason.DATABASE,), has_values=False)
 
 
+@pytest.mark.usefixtures("_flag")
+def test_process_without_values_or_database_asks_no_peer(one_of_three, monkeypatch):
+    node = one_of_three
+    node.receive(from_peer(node, append(1)))
+    monkeypatch.setattr(node.storage, "load_with_halt", fail)
+    monkeypatch.setattr(type(refresher_of(node.config)), "age_seconds", LATE_SECONDS + 1)
+    assert (answer(), asked(node)) == (("behind", "database"), set())
+
+
+def test_last_voter_is_in_doubt_while_it_still_follows_a_silent_leader(node):
+    configuration = node.state.configuration
+    alone = replace(configuration, members=(configuration.by_id["a"],), index=4)
+    node.receive(from_peer(node, append(1, Entry(4, 1, configuration=alone), previous=(3, 1))))
+    fall_silent(node)
+    assert answer() == ("unknown", "no leader")
+
+
 def test_process_whose_polls_fail_is_in_doubt(node, monkeypatch):
     monkeypatch.setattr(type(refresher_of(node.config)), "problem", OperationalError("refused"))
     assert answer() == ("unknown", "database")

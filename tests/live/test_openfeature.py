@@ -18,7 +18,7 @@ from openfeature.flag_evaluation import Reason
 from openfeature.provider import ProviderStatus
 
 from benchmarks.nodes import wait_for
-from raft_config import Conditional, config, rollouts
+from raft_config import Conditional, compat, config, rollouts
 from raft_config.live.cache import state
 from raft_config.live.visitors import Visitor, visiting
 from raft_config.middleware import settings_for_visitor
@@ -29,6 +29,7 @@ from raft_config.schema import Setting
 from raft_config.signals import config_changed
 from raft_config.testing import override_config
 from tests.support.rollouts import Supervisor
+from tests.support.single_node import failing_reads
 
 SETTINGS = {
     "CHECKOUT": Setting(default=False),
@@ -143,6 +144,48 @@ def test_values_that_cannot_be_read_give_an_error_code(client, monkeypatch):
     assert (found.value, found.reason, found.error_code) == (1, Reason.ERROR, ErrorCode.GENERAL)
     with override_config(LIMIT=5):
         assert client.get_integer_value("LIMIT", 1) == 5
+
+
+@pytest.fixture
+def provider(settings, tmp_path):
+    """A provider in a test without a database."""
+    settings.RAFT_CONFIG = {"SETTINGS": SETTINGS, "VERSION_FILE": str(tmp_path / "version")}
+    return RaftConfigProvider()
+
+
+def test_default_in_a_test_without_a_database_is_no_error(provider, monkeypatch):
+    monkeypatch.setattr(compat, "notices_tests", True)
+    found = provider.resolve_integer_details("LIMIT", 1)
+    assert (found.value, found.reason, found.error_code) == (3, Reason.DEFAULT, None)
+
+
+def test_variable_of_the_environment_needs_no_database(client, settings, monkeypatch):
+    monkeypatch.setenv("SHOP_LIMIT", "7")
+    settings.RAFT_CONFIG = settings.RAFT_CONFIG | {
+        "SETTINGS": {"LIMIT": Setting(3, env="SHOP_LIMIT")}
+    }
+    with failing_reads():
+        state.forget()
+        found = client.get_integer_details("LIMIT", 1)
+    assert (found.value, found.reason, found.error_code) == (7, Reason.STATIC, None)
+
+
+def test_conditions_that_cannot_be_evaluated_give_an_error_code(client, settings, rf):
+    config.LIMIT = Conditional(3, {"country is CH": 4})
+    settings.RAFT_CONFIG = settings.RAFT_CONFIG | {"CONTEXT": lambda request: request.missing}
+    with visiting(Visitor(rf.get("/"))):
+        found = client.get_integer_details("LIMIT", 1)
+    assert (found.value, found.reason, found.error_code) == (1, Reason.ERROR, ErrorCode.GENERAL)
+    assert found.error_message.startswith("The conditions of LIMIT cannot be evaluated")
+
+
+def test_share_follows_the_user_of_the_context_and_not_that_of_the_request(provider):
+    around = Visitor(user="ada")
+    with override_config(CHECKOUT=Conditional(False, {"50 %": True})), visiting(around):
+        for name in "abcdefghijkl":
+            context = EvaluationContext(attributes={"user": name})
+            found = provider.resolve_boolean_details("CHECKOUT", None, context)
+            assert found.value is config.context(user=name).CHECKOUT
 
 
 def test_request_that_reads_a_flag_is_counted_for_its_rollout(client, rf):

@@ -191,3 +191,11 @@ def test_read_writes_nothing(transactional_db):
     _ = config.SITE_NAME, config.meta, config.all()
     assert not Node.objects.exists()
     assert not StoredValue.objects.exists()
+
+
+def test_list_for_some_visitors_is_copied_although_the_others_get_none(node, settings):
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"TAGS": Setting(None, type=list)}}
+    config.TAGS = Conditional(None, {"staff": ["a"]})
+    for_staff = config.context(staff=True)
+    for_staff.TAGS.append("b")
+    assert (for_staff.TAGS, config.TAGS) == (["a"], None)

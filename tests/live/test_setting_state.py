@@ -184,6 +184,12 @@ def test_only_a_value_that_visitors_still_get_is_temporary_while_off():
     assert not current_state("CHECKOUT").is_temporary_while_off
 
 
+def test_permanent_value_is_not_temporary_while_off():
+    config.FEE = Conditional(0, {"staff": 1})
+    config.switch_off("FEE")
+    assert not current_state("FEE").is_temporary_while_off
+
+
 def test_state_takes_only_its_own_plans_and_requests_from_the_whole_schedule():
     config.set("CHECKOUT", value=True, apply_at=in_hours(1))
     with pytest.raises(AwaitingApprovalError):

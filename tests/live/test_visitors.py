@@ -1,12 +1,15 @@
 """Where the attributes of a visitor come from, and how a value is explained to an editor."""
 
 from types import SimpleNamespace
+from uuid import uuid4
 
 import pytest
+from django.apps import apps
 from django.contrib.auth.models import AnonymousUser, User
 from django.contrib.sessions.backends.signed_cookies import SessionStore
 from django.core.exceptions import ValidationError
-from django.test import RequestFactory
+from django.db import connection
+from django.test import RequestFactory, modify_settings
 from django.utils import translation
 from django.utils.translation import gettext_lazy
 
@@ -75,6 +78,49 @@ def test_same_visitor_gets_the_value_of_the_new_conditions():
         for value in (1, 2):
             with override_config(FEE=Conditional(0, {"not staff": value})):
                 assert value == config.FEE
+
+
+def test_same_visitor_gets_another_value_after_the_language_is_switched():
+    with (
+        override_config(FEE=Conditional(0, {"language is de": 1})),
+        visiting(Visitor(request_of())),
+    ):
+        before = config.FEE
+        with translation.override("de"):
+            assert (before, config.FEE) == (0, 1)
+
+
+@pytest.mark.parametrize(
+    ("attribute", "has_request", "is_logged"),
+    [("superuser", False, True), ("tier", False, True), ("superuser", True, False)],
+)
+def test_attribute_of_a_user_who_is_only_named_is_logged_as_unknown(
+    site, caplog, attribute, has_request, is_logged
+):
+    name = f"FEE_{uuid4().hex}"  # each warning is logged only once
+    site(SETTINGS={name: Setting(0)}, USER_CONTEXT=lambda user: {"tier": user.tier} if user else {})
+    request = request_of() if has_request else None
+    with override_config(**{name: Conditional(0, {attribute: 1})}):
+        assert config.context(request, user="ada")[name] == 0
+    assert (f"The conditions of {name} need {attribute}," in caplog.text) is is_logged
+
+
+def test_site_is_that_of_the_sites_app_if_it_knows_one(transactional_db, settings):
+    with modify_settings(INSTALLED_APPS={"append": "django.contrib.sites"}):
+        model = apps.get_model("sites", "Site")
+        with connection.schema_editor() as editor:
+            editor.create_model(model)
+        try:
+            shop = model.objects.create(domain="shop.example")
+            assert holds("site is testserver", request_of())
+            assert not holds("site is shop.example")
+            settings.SITE_ID = shop.pk
+            assert not holds("site is testserver", request_of())
+            assert holds("site is shop.example")
+        finally:
+            model.objects.clear_cache()
+            with connection.schema_editor() as editor:
+                editor.delete_model(model)
 
 
 def test_attribute_that_is_added_to_a_request_is_noticed(site):
@@ -183,6 +229,13 @@ def test_site_that_is_given_decides():
     assert reasons({"site is a.example": 1}, "site=b.example") == [
         "no condition holds",
         "“site is a.example” does not hold for this visitor",
+    ]
+
+
+def test_site_that_is_left_empty_is_asked_for():
+    assert reasons({"site is a.example": 1}, "site=") == [
+        "Cannot tell: 1 if “site is a.example” holds for this visitor; else 0",
+        "add site=… to find out",
     ]
 
 

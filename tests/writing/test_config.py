@@ -17,7 +17,7 @@ from django.template import Context, Template
 from django.utils import timezone
 from django.utils.translation import gettext_lazy
 
-from raft_config import config, history
+from raft_config import Conditional, config, history
 from raft_config.api.base import wait_until_fresh
 from raft_config.conf import get_config
 from raft_config.exceptions import (
@@ -31,10 +31,12 @@ from raft_config.live.cache import latest
 from raft_config.node.node import get_node
 from raft_config.proposals import cancel_schedule
 from raft_config.schema import Setting
+from raft_config.state_machine import SEAL, Command
 from raft_config.testing import override_config
 from raft_config.writing import delivery
 
 from ..support.peers import eventually
+from ..support.single_node import failing_reads
 
 SETTINGS = {
     "SITE_NAME": Setting("Shop", group="Look"),
@@ -104,6 +106,18 @@ def test_unknown_name_is_refused():
         config.set("LIMITS", 1)
     with pytest.raises(InvalidCommandError, match="no setting LIMITS"):
         config.reset("LIMITS")
+
+
+def test_unknown_name_is_refused_with_conditions_too():
+    with pytest.raises(InvalidCommandError, match="no setting LIMITS"):
+        config.set("LIMITS", Conditional(1, {"10 %": 2}))
+
+
+def test_change_is_refused_while_the_settings_move_to_another_engine():
+    delivery.submit(Command("seal", {SEAL: '"etcd"'}))
+    with pytest.raises(UnavailableError, match="moving to another engine: nothing was changed"):
+        config.set("LIMIT", 20)
+    assert config.LIMIT == 10
 
 
 def test_name_cannot_be_set_and_reset_together():
@@ -218,6 +232,11 @@ def test_history_records_who_changed_what_and_why(admin_user):
 def test_history_records_any_user_as_text(user, name):
     config.set("LIMIT", 20, user=user)
     assert history.changes()[0].note.user == name
+
+
+def test_comment_may_be_none():
+    config.set("LIMIT", 20, comment=None)
+    assert [change.note.comment for change in history.changes()] == [""]
 
 
 def test_comment_and_request_id_may_be_objects_with_a_text():
@@ -337,6 +356,17 @@ def test_temporary_change_of_a_renamed_setting_ends_with_the_value_of_its_former
     assert config.MAXIMUM == 20
 
 
+def test_change_of_a_renamed_setting_leaves_the_schedule_of_another_one_alone(settings):
+    config.set("SITE_NAME", "Deli", apply_at=timezone.now() + timedelta(days=1))
+    before = config.set("LIMIT", 20)
+    renamed = {
+        "MAXIMUM": Setting(10, renamed_from="LIMIT"),
+        "TITLE": Setting("Shop", renamed_from="SITE_NAME"),
+    }
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": renamed}
+    assert config.set("MAXIMUM", 30) == before + 1
+
+
 def test_compare_and_set_of_a_renamed_setting_uses_the_value_of_its_former_name(settings):
     config.set("LIMIT", 20)
     renamed = {"MAXIMUM": Setting(10, renamed_from=("LIMIT",))}
@@ -416,6 +446,23 @@ def test_read_of_an_index_that_is_not_here_yet_says_so():
         StaleReadError, match=f"applied index {index}, but the read needs index {index + 1}"
     ):
         config.read("LIMIT", at_least=index + 1, timeout_seconds=0.05)
+
+
+def test_current_read_fails_rather_than_give_the_values_that_were_loaded_before():
+    config.LIMIT = 20
+    assert config.LIMIT == 20
+    with failing_reads():
+        index = config.set("LIMIT", 30)
+        with pytest.raises(StaleReadError):
+            config.read("LIMIT", at_least=index)
+        with pytest.raises(UnavailableError, match="lags behind"):
+            config.compare_and_set("LIMIT", 30, 40)
+
+
+def test_linearizable_read_also_waits_for_the_index_that_it_is_given():
+    index = config.set("LIMIT", 20)
+    with pytest.raises(StaleReadError, match=f"needs index {index + 1}"):
+        config.read("LIMIT", consistency="linearizable", at_least=index + 1, timeout_seconds=0)
 
 
 def test_index_to_read_from_may_be_the_text_of_a_header():

@@ -8,12 +8,13 @@ from unittest import mock
 import pytest
 from django.contrib.auth.models import User
 from django.core.files.uploadedfile import SimpleUploadedFile
+from django.db import transaction
 
 from raft_config import Setting, config, exchange
 from raft_config.core.configuration import Member
 from raft_config.core.log import Entry
 from raft_config.core.state import PROTOCOL_VERSION
-from raft_config.exceptions import OutcomeUnknownError, PeerSilentError
+from raft_config.exceptions import InvalidCommandError, OutcomeUnknownError, PeerSilentError
 from raft_config.management.cli.terminal import Exit
 from raft_config.node.node import get_node
 from raft_config.schema import declared
@@ -157,6 +158,13 @@ def test_without_a_leader_the_admin_does_not_say_that_nothing_is_left_to_change(
     with mock.patch("raft_config.writing.delivery.LONGEST_SECONDS", 0.1):
         page = text_of(ada.get(f"{HISTORY}2/restore/", status=503))
     assert "cannot confirm that its values are current" in page
+
+
+def test_an_import_within_a_transaction_is_refused_as_a_change_and_not_as_a_read(cluster):
+    with transaction.atomic():
+        plan = exchange.plan_import(FILE)
+        with pytest.raises(InvalidCommandError, match="cannot be changed within transaction"):
+            plan.propose()
 
 
 def test_a_retry_of_an_import_needs_no_leader(behind):

@@ -1,6 +1,7 @@
 """Commands for the project's own state machines, on one node."""
 
 import json
+import threading
 
 import pytest
 from django.contrib.auth.models import Group, User
@@ -8,7 +9,8 @@ from django.db import OperationalError, connection, transaction
 from django.test import override_settings
 from django.utils import timezone, translation
 
-from raft_config import config, replicate
+from raft_config import config, replicate, state_of
+from raft_config.conf import get_config
 from raft_config.core.events import TakeSnapshot
 from raft_config.exceptions import (
     CommandFailedError,
@@ -23,6 +25,8 @@ from raft_config.schema import Setting
 from raft_config.state_machine import MachineCommand
 from raft_config.storage.state_machine import DatabaseMachine
 from raft_config.storage.vendors import PostgreSQL
+
+from ..support.peers import PATIENCE_SECONDS
 
 PATH = f"{__name__}.Journal"
 
@@ -79,6 +83,40 @@ def _journal(transactional_db):
 def test_replicate_returns_what_apply_returned():
     assert replicate("journal", {"word": "one"}) == {"words": ["one"]}
     assert replicate("journal", {"word": "two"}) == {"words": ["one", "two"]}
+
+
+class Mailer:
+    """Its commands return nothing, and send a mail once the test allows that."""
+
+    may_send = threading.Event()
+    has_sent = threading.Event()
+
+    def apply(self, _index, _command):
+        transaction.on_commit(self.send)
+
+    def send(self):
+        self.may_send.wait(get_config().write_timeout_seconds / 2)
+        self.has_sent.set()
+
+    def snapshot(self):
+        return b""
+
+    def restore(self, _data):
+        """It has no state."""
+
+
+def test_replicate_waits_for_a_callback_no_longer_than_its_timeout():
+    with release(mailer=f"{__name__}.Mailer"):
+        returned = replicate("mailer", {}, timeout_seconds=0)
+        has_waited = Mailer.has_sent.is_set()
+        Mailer.may_send.set()
+        assert Mailer.has_sent.wait(PATIENCE_SECONDS)
+    assert (returned, has_waited) == (None, False)
+
+
+def test_state_with_an_unknown_consistency_is_refused():
+    with pytest.raises(ValueError, match="not 'strong'"):
+        state_of("journal", consistency="strong")
 
 
 def test_retry_with_the_same_request_id_takes_effect_once_and_returns_the_same():
