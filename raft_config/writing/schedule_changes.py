@@ -29,6 +29,7 @@ from ..live.value_set import Loaded
 from ..schema import Conditional, declared
 from ..state_machine import (
     NOT_PENDING,
+    ROLLOUTS,
     Answer,
     CancelSchedule,
     Command,
@@ -214,6 +215,9 @@ def plan_edit(
     is_running = is_end(row)
     if is_running and start:
         raise InvalidCommandError(noop("This value is in force already, so it has no start."))
+    if not is_running and ROLLOUTS in row.values:  # the new plan would lose its steps
+        problem = noop("A scheduled roll-out cannot be edited. Cancel it, and schedule it again.")
+        raise InvalidCommandError(problem)
 
     plan = plan_from_states(planned_states(row), start, end, values, reset)
     is_interrupted = is_running and _is_interrupted(row)

@@ -3,7 +3,7 @@
 import pytest
 from django.contrib.auth.models import User
 
-from raft_config import config, history
+from raft_config import config, history, proposals, rollouts
 from raft_config.exceptions import ConflictError, InvalidCommandError, NotPendingError
 from raft_config.node.node import get_node
 from raft_config.schema import Setting
@@ -20,7 +20,7 @@ from raft_config.writing.successors import find_successor
 from raft_config.writing.trial import Present
 from raft_config.writing.undo import plan_undo
 
-from .sales import at, in_admin, made, save, timeline, two_sales
+from .sales import HALF, at, in_admin, made, save, timeline, two_sales
 
 pytestmark = pytest.mark.usefixtures("deploy", "wait")
 
@@ -98,6 +98,16 @@ def test_plan_that_is_not_pending_cannot_be_validated():
 def test_running_sale_cannot_get_a_start():
     with pytest.raises(InvalidCommandError, match="in force already"):
         plan_edit(save(20, None, 9), apply_at=at(1))
+
+
+def test_scheduled_rollout_cannot_be_edited_but_can_be_cancelled():
+    planned = rollouts.start("FEE", 3, HALF, apply_at=at(1))
+    with pytest.raises(InvalidCommandError, match="A scheduled roll-out cannot be edited"):
+        proposals.edit_schedule(planned, apply_at=at(2))
+
+    proposals.cancel_schedule(planned)
+
+    assert history.scheduled() == []
 
 
 def test_edit_asks_for_a_new_value_if_the_planned_one_cannot_be_read(deploy):
