@@ -131,6 +131,31 @@ def test_equal_request_of_one_author_is_filed_once_while_it_can_be_approved(bob)
     assert ask(PRICE=12) not in first
 
 
+def test_request_needs_an_account_that_is_active(ada):
+    ada.is_active = False
+    ada.save()
+    with pytest.raises(ApprovalRefusedError, match="no active user 'ada'"):
+        config.set("PRICE", 12, user="ada", comment="Costs rose")
+
+
+def test_request_from_the_api_needs_an_author_too():
+    with pytest.raises(ApprovalRefusedError, match="no active user ''"):
+        proposals.propose({"PRICE": 12}, comment="Costs rose", origin="api")
+
+
+def test_none_is_no_reason_for_an_emergency():
+    with pytest.raises(InvalidCommandError, match="reason"), approvals.without_approval(None):
+        pass
+
+
+def test_id_of_a_request_belongs_to_that_request_and_to_no_earlier_one():
+    filed(config.set, "PRICE", 12, request_id="first")
+    second = filed(config.set, "CARDS", False, request_id="second")
+    assert filed(config.set, "CARDS", False, request_id="second") == second
+    with pytest.raises(InvalidCommandError, match="used for another change"):
+        config.set("PRICE", 13, user="ada", comment="Costs rose", request_id="second")
+
+
 def test_request_needs_a_known_author_and_a_reason_and_is_filed_once(deploy):
     with pytest.raises(InvalidCommandError, match="reason as a comment"):
         config.set("PRICE", 12, user="ada")
