@@ -180,6 +180,8 @@ class StandbyDriver:
         state = query_committed(node.config, node.storage.load) or node.state
         due_in = node.due_in(state)
         if due_in > -grace:
+            # Only a poll tells `load_changes` what that machine has applied.
+            refresher_of(node.config).poll_result(waits=False)
             return min(due_in, node.longest_sleep_seconds) + grace
         drive_or_raise(node, TAKEOVER_SECONDS, as_standby=True)
         self._end_drain_if_leaderless(node)

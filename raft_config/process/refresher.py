@@ -121,8 +121,7 @@ class Refresher:
         Otherwise an idle process would fall back to those of its last read when the database
         fails, and a flag that was switched off long ago would be on again.
         """
-        is_outdated = self._loader.stored is not None and not self._loader.has_latest
-        if is_outdated and self.problem is None:
+        if self._loader.stored is not None and not self._loader.has_latest:
             self._refresh(with_values=True, waits=False)
 
     def token(self) -> int:

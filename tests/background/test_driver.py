@@ -15,14 +15,15 @@ from raft_config.cluster.operate import leadership
 from raft_config.cluster.report import status
 from raft_config.core.events import Drain
 from raft_config.exceptions import RolledBackError
+from raft_config.process.refresher import refresher_of
 from raft_config.schema import Setting
 from raft_config.storage.journal_tables import Measurements
-from raft_config.storage.local.version_file import version_file_of
+from raft_config.storage.local.version_file import VersionFile, version_file_of
 
 from ..cluster.conftest import let_take_over
 from ..storage.write_faults import read_only
 from ..support.peers import append, elect, eventually, from_peer
-from ..support.single_node import failing_reads, store
+from ..support.single_node import failing_reads, let_a_second_pass, store
 
 
 @pytest.fixture
@@ -69,6 +70,43 @@ def test_idle_process_has_the_latest_values_when_the_database_fails(
     assert config.LIMIT == 20
     store(LIMIT=30)
     standby._drive_while_needed(leader)
+    with failing_reads():
+        assert config.LIMIT == 30
+
+
+def test_idle_process_loads_changes_again_after_a_read_has_failed(
+    leader, standby, settings, monkeypatch
+):
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"LIMIT": Setting(10)}}
+    monkeypatch.setattr(standby, "_time_left_to_driver", lambda _node: 1.0)
+    assert config.LIMIT == 10
+    store(LIMIT=20)
+    with failing_reads():
+        assert config.LIMIT == 10
+    store(LIMIT=30)
+    standby._drive_while_needed(leader)
+    with failing_reads():
+        assert config.LIMIT == 30
+
+
+def test_idle_process_loads_a_change_that_another_machine_of_its_node_has_applied(
+    leader, standby, settings, monkeypatch
+):
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"LIMIT": Setting(10)}}
+    monkeypatch.setattr(standby, "_time_left_to_driver", lambda _node: 0.0)
+    monkeypatch.setattr(leader, "due_in", lambda _state: 1.0)
+    store(LIMIT=20)
+    assert config.LIMIT == 20
+    with monkeypatch.context() as other_machine:
+        other_machine.setattr(VersionFile, "publish", lambda *_: None)
+        index = store(LIMIT=30)
+    let_a_second_pass()
+
+    def has_loaded_the_change():
+        standby._drive_while_needed(leader)
+        return refresher_of(leader.config)._loader.stored.version == index
+
+    eventually(has_loaded_the_change)
     with failing_reads():
         assert config.LIMIT == 30
 
