@@ -199,8 +199,10 @@ INSTALLED_APPS += ["constance"]
 CONSTANCE_BACKEND = "constance.backends.database.DatabaseBackend"
 CONSTANCE_ADDITIONAL_FIELDS = {
     "select": ["django.forms.ChoiceField", {"choices": [(True, "Yes"), (False, "No")]}],
+    "digit": ["django.forms.ChoiceField", {"choices": [(1, "Yes"), (0, "No")]}],
 }
 CONSTANCE_CONFIG = {
+    "SALE": (0, "A number that serves as a flag", "digit"),
     "CLOSED": (False, "A flag in a select", "select"),
     "OPEN": (True, "Likewise", "select"),
     "WORD": ("False", "Always was a string", "select"),
@@ -217,10 +219,13 @@ def test_flag_that_becomes_a_string_is_named_and_the_advice_keeps_it_a_flag(tmp_
     site.run("django", "shell", "-c", "from constance import config; config.OPEN = 'False'")
 
     notes = json.loads(site.run("django", "import_constance", "--dry-run", "--json"))["notes"]
-    assert [note.split()[0] for note in notes if "is a string here" in note] == ["CLOSED", "OPEN"]
+    named = [note.split()[0] for note in notes if "is a string here" in note]
+    assert named == ["SALE", "CLOSED", "OPEN"]
 
-    without_field = 'RAFT_CONFIG["SETTINGS"] |= {"CLOSED": (False, ""), "OPEN": (True, "")}'
+    without_field = (
+        'RAFT_CONFIG["SETTINGS"] |= {"SALE": (0, ""), "CLOSED": (False, ""), "OPEN": (True, "")}'
+    )
     site.configure(SELECTED_FLAGS + without_field)
     assert "is a string here" not in site.run("django", "import_constance")
-    read = "from raft_config import config; print([config.CLOSED, config.OPEN])"
-    assert site.run("django", "shell", "-v0", "-c", read).strip() == "[False, False]"
+    read = "from raft_config import config; print([config.SALE, config.CLOSED, config.OPEN])"
+    assert site.run("django", "shell", "-v0", "-c", read).strip() == "[0, False, False]"

@@ -79,8 +79,8 @@ def _notes_on_former_flags(constance: ModuleType) -> list[str]:
         note % name
         for name, setting in declared().items()
         if name in constance.CONFIG
-        and setting.default in ("True", "False")
-        and isinstance(constance.CONFIG[name][0], bool)
+        and setting.default in ("True", "False", "1", "0")
+        and isinstance(constance.CONFIG[name][0], int)  # a bool is one too
     ]
 
 
