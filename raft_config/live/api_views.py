@@ -69,10 +69,17 @@ def _ask_for_new_token(view: Any, error: Exception) -> HttpResponseBase | None:
         return None
     response: HttpResponseBase = view.handle_exception(error)
     if isinstance(response, Response):  # DRF might render it as a page
-        response = JsonResponse(response.data, status=response.status_code, safe=False)
+        response = _as_plain_json(response)
     response["WWW-Authenticate"] = challenge
     response["Cache-Control"] = "private"
     return response
+
+
+def _as_plain_json(response: Response) -> JsonResponse:
+    headers = {name: value for name, value in response.items() if name.lower() != "content-type"}
+    plain = JsonResponse(response.data, status=response.status_code, headers=headers, safe=False)
+    plain.cookies = response.cookies
+    return plain
 
 
 def _has_ignored_token(api_request: Any) -> bool:

@@ -481,6 +481,26 @@ def test_expired_token_gets_the_response_of_the_projects_exception_handler(respo
     assert (response.status_code, response.json()) == (498, {"code": "renew"})
 
 
+@pytest.mark.parametrize("inner", [unchanged, recording])
+def test_expired_token_gets_the_headers_and_cookies_of_the_exception_handler(inner):
+    def sign_out(_error, _context):
+        response = Response({}, status=401, headers={"Token-Expired": "yes"})
+        response.delete_cookie("access")
+        return response
+
+    class SigningOut(Api):
+        authentication_classes = (ByBearerToken,)
+
+        def get_exception_handler(self):
+            return sign_out
+
+    serve(in_urls(SigningOut, unchanged, inner))
+    response = visit(Token="expired")
+    assert response["Token-Expired"] == "yes"
+    assert response.cookies["access"]["max-age"] == 0
+    assert response["Content-Type"] == "application/json"
+
+
 class OfTenant(Api):
     def initial(self, request):
         super().initial(request)
