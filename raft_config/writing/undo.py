@@ -138,7 +138,7 @@ def _choose_undo(earlier: StateBeforeEntry) -> ChangePlan | Cancellation:
     end = earlier.planned.expires_at if earlier.planned else None
     if end and end <= earlier.now and _makes_temporary_value_permanent(plan):
         problem = noop(
-            "That temporary value is over, and so is the one before it. Set the value that you "
+            "That temporary value is over, so the change cannot be undone. Set the value that you "
             "want."
         )
         raise InvalidCommandError(problem)

@@ -439,7 +439,7 @@ def test_undo_of_a_sale_that_is_over_is_refused_only_if_it_would_revive_another(
     wait(5)
     config.FEE = 8
 
-    with pytest.raises(InvalidCommandError, match="so is the one before it"):
+    with pytest.raises(InvalidCommandError, match="is over, so the change cannot be undone"):
         plan_undo(second)
     assert plan_undo(first).values == {"FEE": 6}
 
