@@ -29,6 +29,7 @@ from django.core.exceptions import PermissionDenied
 from django.http import Http404, HttpRequest, HttpResponseBase, JsonResponse
 from rest_framework.exceptions import APIException, AuthenticationFailed, NotAuthenticated
 from rest_framework.response import Response
+from rest_framework.utils.encoders import JSONEncoder
 
 from ..compat import authenticate, take_over_api_request
 from ..conf import get_config
@@ -77,7 +78,9 @@ def _ask_for_new_token(view: Any, error: Exception) -> HttpResponseBase | None:
 
 def _as_plain_json(response: Response) -> JsonResponse:
     headers = {name: value for name, value in response.items() if name.lower() != "content-type"}
-    plain = JsonResponse(response.data, status=response.status_code, headers=headers, safe=False)
+    plain = JsonResponse(
+        response.data, encoder=JSONEncoder, status=response.status_code, headers=headers, safe=False
+    )
     plain.cookies = response.cookies
     return plain
 

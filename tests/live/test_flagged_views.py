@@ -501,6 +501,21 @@ def test_expired_token_gets_the_headers_and_cookies_of_the_exception_handler(inn
     assert response["Content-Type"] == "application/json"
 
 
+def test_expired_token_gets_any_data_that_drf_can_encode():
+    def list_codes(_error, _context):
+        return Response({"codes": {"expired"}}, status=401)
+
+    class ListingCodes(Api):
+        authentication_classes = (ByBearerToken,)
+
+        def get_exception_handler(self):
+            return list_codes
+
+    serve(in_urls(ListingCodes, unchanged, unchanged))
+    response = visit(Token="expired")
+    assert (response.status_code, response.json()) == (401, {"codes": ["expired"]})
+
+
 class OfTenant(Api):
     def initial(self, request):
         super().initial(request)
