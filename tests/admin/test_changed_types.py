@@ -136,7 +136,13 @@ def test_a_string_that_is_declared_as_in_constance_takes_several_lines(editor, s
 @pytest.mark.parametrize("url", [OWN_PAGE, LIST])
 @pytest.mark.parametrize(
     ("typed", "stored"),
-    [("ada@example.com\r\n", "ada@example.com"), ("\r\na\r\n\r\nb\r\n", "a\n\nb"), (" | ", " | ")],
+    [
+        ("ada@example.com\r\n", "ada@example.com"),
+        ("\r\na\r\n\r\nb\r\n", "a\n\nb"),
+        (" | ", " | "),
+        (" \r\nada@example.com\r\n  ", "ada@example.com"),
+        (" ", " "),
+    ],
 )
 def test_such_a_string_is_saved_without_the_line_breaks_around_it(
     editor, settings, url, typed, stored

@@ -76,13 +76,17 @@ class WrappedField(forms.Field):
 
 
 class StringField(WrappedField):
-    """Drops the line breaks around a string, as constance does.
+    """Drops the blank lines around a string, as constance does.
 
     In a textarea, pressing Enter or pasting a whole line adds one to an address or a key.
     """
 
     def translate(self, data: Any) -> Any:
-        return (data or "").strip("\r\n")
+        lines = (data or "").split("\n")
+        filled = [number for number, line in enumerate(lines) if line.strip()]
+        if filled:
+            lines = lines[filled[0] : filled[-1] + 1]
+        return "\n".join(lines).strip("\r\n")
 
 
 class JSONTextField(WrappedField):
