@@ -502,7 +502,9 @@ def test_expired_token_gets_the_headers_and_cookies_of_the_exception_handler(inn
 
 
 def test_expired_token_gets_any_data_that_drf_can_encode():
-    def list_codes(_error, _context):
+    def list_codes(error, _context):
+        if not isinstance(error, AuthenticationFailed):
+            return None
         return Response({"codes": {"expired"}}, status=401)
 
     class ListingCodes(Api):
