@@ -74,7 +74,9 @@ class Command(TerminalCommand):
 
 def _notes_on_former_flags(constance: ModuleType) -> list[str]:
     """Name each flag that its form field, such as a ChoiceField, turns into a string here."""
-    note = _('%s is a string here, and "False" counts as true. Declare it without its form field.')
+    note = _(
+        "%s is a string here, so False and 0 count as true. If it is a flag, remove its form field."
+    )
     return [
         note % name
         for name, setting in declared().items()
