@@ -5,11 +5,12 @@ from uuid import uuid4
 
 import pytest
 from django.apps import apps
+from django.contrib import admin
 from django.contrib.auth.models import AnonymousUser, User
 from django.contrib.sessions.backends.signed_cookies import SessionStore
 from django.core.exceptions import ValidationError
 from django.db import connection
-from django.test import RequestFactory, modify_settings
+from django.test import RequestFactory, modify_settings, override_settings
 from django.utils import translation
 from django.utils.translation import gettext_lazy
 
@@ -105,22 +106,29 @@ def test_attribute_of_a_user_who_is_only_named_is_logged_as_unknown(
     assert (f"The conditions of {name} need {attribute}," in caplog.text) is is_logged
 
 
-def test_site_is_that_of_the_sites_app_if_it_knows_one(transactional_db, settings):
+@pytest.fixture
+def site_model(transactional_db):
+    """`django.contrib.sites` is installed for the test, and has its table."""
     with modify_settings(INSTALLED_APPS={"append": "django.contrib.sites"}):
         model = apps.get_model("sites", "Site")
+        # Installing the app registers its admin, which would break the admin of later tests.
+        if admin.site.is_registered(model):
+            admin.site.unregister(model)
         with connection.schema_editor() as editor:
             editor.create_model(model)
-        try:
-            shop = model.objects.create(domain="shop.example")
-            assert holds("site is testserver", request_of())
-            assert not holds("site is shop.example")
-            settings.SITE_ID = shop.pk
-            assert not holds("site is testserver", request_of())
-            assert holds("site is shop.example")
-        finally:
-            model.objects.clear_cache()
-            with connection.schema_editor() as editor:
-                editor.delete_model(model)
+        yield model
+        model.objects.clear_cache()
+        with connection.schema_editor() as editor:
+            editor.delete_model(model)
+
+
+def test_site_is_that_of_the_sites_app_if_it_knows_one(site_model):
+    shop = site_model.objects.create(domain="shop.example")
+    assert holds("site is testserver", request_of())
+    assert not holds("site is shop.example")
+    with override_settings(SITE_ID=shop.pk):
+        assert not holds("site is testserver", request_of())
+        assert holds("site is shop.example")
 
 
 def test_attribute_that_is_added_to_a_request_is_noticed(site):
