@@ -283,6 +283,11 @@ def test_wider_type_reads_the_value_of_a_narrower_one(was, value, default, seen)
     assert type(found) is type(seen)
 
 
+@pytest.mark.parametrize(("default", "empty"), [("", ""), (None, None)])
+def test_empty_colour_is_none_only_if_the_setting_allows_none(default, empty):
+    assert Setting(default, type="colour").formfield().clean("") == empty
+
+
 @pytest.mark.parametrize(("kind", "fine", "wrong"), NAMED[:3])
 def test_text_is_read_as_an_email_url_or_colour_only_if_it_is_one(kind, fine, wrong):
     setting = named(kind, fine)

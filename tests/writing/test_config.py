@@ -26,6 +26,7 @@ from raft_config.exceptions import (
     NotPendingError,
     StaleReadError,
     UnavailableError,
+    UnsupportedCommandError,
 )
 from raft_config.live.cache import latest
 from raft_config.node.node import get_node
@@ -34,6 +35,7 @@ from raft_config.schema import Setting
 from raft_config.state_machine import SEAL, Command
 from raft_config.testing import override_config
 from raft_config.writing import delivery
+from raft_config.writing.command_builder import COMPARISONS_VERSION
 
 from ..support.peers import eventually
 from ..support.single_node import failing_reads
@@ -324,6 +326,35 @@ def test_environment_wins_and_cannot_be_changed_here(settings, monkeypatch):
     assert config.source("LIMIT") == "environment"
     with pytest.raises(InvalidCommandError, match="environment variable SHOP_LIMIT"):
         config.set("LIMIT", 40)
+
+
+def test_environment_wins_over_stored_rules_too(settings, monkeypatch):
+    declared = {"LIMIT": Setting(10, env="SHOP_LIMIT")}
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    config.set("LIMIT", Conditional(20, {"user is ada": 25}))
+    assert config.context(user="ada").LIMIT == 25
+    monkeypatch.setenv("SHOP_LIMIT", "30")
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG}  # as in a process that starts with it
+    assert config.context(user="ada").LIMIT == 30
+
+
+def test_new_comparison_is_refused_while_a_member_is_older_but_a_stored_one_may_stay(monkeypatch):
+    config.set("LIMIT", Conditional(20, {"user has a value": 25}))
+
+    def older_members(_node, version):
+        return {"b": version - 1} if version >= COMPARISONS_VERSION else {}
+
+    monkeypatch.setattr(type(get_node()), "older_members", older_members)
+    config.set("LIMIT", Conditional(21, {"user has a value": 26}))
+    with pytest.raises(UnsupportedCommandError):
+        config.set("LIMIT", Conditional(22, {"user does not contain bot": 27}))
+    assert config.context(user="ada").LIMIT == 26
+
+
+def test_linearizable_read_of_an_unknown_name_fails_without_a_leader(monkeypatch):
+    monkeypatch.setattr(get_node(), "latest_index", _unavailable)
+    with pytest.raises(KeyError):
+        config.read("UNKNOWN", consistency="linearizable")
 
 
 def test_renamed_setting_keeps_its_value_until_it_is_changed(settings):
