@@ -305,6 +305,19 @@ def test_the_record_of_an_end_that_applies_again_has_only_its_own_settings(shop)
     assert shop.state.plans[-1].values == {"X": "20"}
 
 
+def test_one_record_has_the_end_that_applies_again_and_the_replaced_change(shop):
+    temporary = shop.plan(end=90, X="20")
+    shop.plan(X="7")
+    scheduled = shop.plan(40, Y="later")
+    count = len(shop.state.plans)
+
+    shop.plan(X="20", resumes={"X": temporary}, replaces=(scheduled,))
+
+    (record,) = shop.state.plans[count:]
+    assert (record.schedule_id, record.expires_at) == (temporary, 90)
+    assert scheduled in [row.schedule_id for row in record.replaced]
+
+
 def test_a_value_is_temporary_only_through_an_end_that_names_it():
     rows = {
         3: Scheduled(3, 90, {"X": None}, NOTE),

@@ -172,6 +172,7 @@ def test_retry_of_what_a_seal_refused_is_tried_anew_once_it_is_gone():
         Command("r", {"X": "2", "Ü": '"ü"'}, ("Y",), {"X": 3}),
         Command("r", {"X": "2"}, note=NOTE, apply_at=5.0, expires_at=6.5),
         CancelSchedule("r", 7, NOTE),
+        CancelSchedule("r", 7, NOTE, keeps=True),
         FireSchedule.of(7, 5.5),
         CombineParts("r", (7, 8), ("Y",), {"X": 3}, NOTE),
     ],

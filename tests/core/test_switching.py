@@ -139,6 +139,13 @@ def test_value_and_switch_in_one_entry_are_one_record():
     assert (record.old, log.while_off()) == ("first", ("second", "second"))
 
 
+def test_default_that_is_switched_off_has_no_text_to_maintain():
+    log = Log()
+    log.switch(True)
+    assert list(log.state.values) == ["A"]
+    assert list(log.state.texts()) == []
+
+
 def test_maintenance_reaches_what_is_held():
     log = Log(A="first")
     log.switch(True)
