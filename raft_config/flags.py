@@ -135,7 +135,7 @@ def flag_required(flag: str, redirect_to: Any = None) -> Callable[[ViewFunction]
 
         is_async = iscoroutinefunction(view) or getattr(owner, "view_is_async", False)
         wrapper = wraps(view)(respond_async if is_async else respond)
-        if inspect.isfunction(view):  # a bound method is decorated anew for each request
+        if inspect.isfunction(view):  # a bound method is decorated again for each request
             _resolve_annotations(wrapper)
         return cast("ViewFunction", wrapper)
 
