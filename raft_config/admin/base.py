@@ -37,6 +37,7 @@ from ..writing import gate
 from ..writing.delivery import Write, recording_writes
 from . import database_failures, problems
 from .carried_input import fits, inline_uploads, is_upload, posted_fields, seal_fields, unseal
+from .change_preview import ASKS_FOR_EFFECT
 from .csrf import Continuation, csrf_refusal, lacks_only_token, renew_token
 from .forms.media import media_html
 from .index import CLUSTER_PAGE_NAME, ReadOnlyAdmin, Request
@@ -193,7 +194,10 @@ class PageAdmin:
             continuation=continuation.key,
             is_nav_sidebar_enabled=False,  # django-unfold's sidebar fails without a user
         )
-        continuation.set_cookie(response)
+        # Nobody sees the answer to a preview. If it crosses a save, its key must not replace the
+        # one on the page that the user does see.
+        if ASKS_FOR_EFFECT not in request.POST:
+            continuation.set_cookie(response)
         add_never_cache_headers(response)
         return response
 

@@ -243,3 +243,22 @@ def test_typed_text_survives_the_end_of_the_session(admin_user, button):
     assert history.changes() == []
     ada.send_again(page)
     assert (config.LIMIT, history.changes()[0].note.comment) == (30, "Why")
+
+
+def test_a_preview_that_crosses_the_save_costs_no_second_continue(admin_user):
+    """While one types, the script asks what a save would do. Its answer can arrive last."""
+    ada = Browser(admin_user)
+    ada.client.handler.enforce_csrf_checks = True
+    typed = changed(ada.form(LIMIT), LIMIT="30")
+    ada.client.logout()
+    script = Client(enforce_csrf_checks=True)  # both requests leave with the same cookies
+    page = ada.post(LIMIT, {**typed, "_save": "x"}, status=403)
+    preview = script.post(LIMIT, {**typed, "_edit": "1", "_effect": "1"})
+    ada.client.cookies.update(preview.cookies)
+    login = ada.form("/admin/login/")  # in another tab
+    ada.post("/admin/login/", {**login, "username": "admin", "password": "password"})
+
+    form = ada.send_again(page, status=200)
+    ada.send_again(form)
+
+    assert config.LIMIT == 30
