@@ -7,10 +7,12 @@ from functools import partial
 from typing import Final
 
 from django.contrib import messages
+from django.core.exceptions import ValidationError
 from django.http import HttpRequest, HttpResponseBase
 from django.utils.translation import gettext as _
 
 from ...approvals import requests
+from ...exceptions import OutcomeUnknownError, RaftConfigError
 from ...state_machine import CancelSchedule, ChangeRequest, RequestStatus
 from ...state_machine.requests import DECISIONS
 from ...writing.authors import is_author
@@ -76,6 +78,14 @@ class RequestPage(SavingView):
             requests.plan_answer, self.number, RequestStatus(status), Author(self.request.user)
         )
         return self.save(make_plan, self.names, self.form.request_id(status, self.number))
+
+    def handle_error(self, error: RaftConfigError | ValidationError) -> HttpResponseBase:
+        # If the answer was stored after all, the request is closed and has no form to send again.
+        if isinstance(error, OutcomeUnknownError):
+            response = self.respond_to_retry(error.request_id)
+            if response is not None:
+                return response
+        return super().handle_error(error)
 
     def report_saved(self, _outcome: Outcome) -> None:
         messages.success(self.request, requests.status_in_words(self._find_request()))
