@@ -16,6 +16,7 @@ LED_BY_THE_NODE = {
     "test_plain_write_keeps_conditions_that_another_process_has_stored",
     "test_file_of_several_parts_arrives_whole",
     "test_log_is_kept_while_the_state_machine_gives_no_snapshot",
+    "test_planning_an_import_on_a_single_site_writes_nothing",
 }
 """They rely on a cluster of one that leads itself, or on its first indexes; here, etcd leads."""
 
