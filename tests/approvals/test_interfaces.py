@@ -13,9 +13,10 @@ from django.db import connection
 from django.test.utils import CaptureQueriesContext
 
 from raft_config import approvals, config, history, rollouts
+from raft_config.exceptions import OutcomeUnknownError
 from raft_config.node.node import get_node
 from raft_config.schema import Setting
-from raft_config.writing import gate
+from raft_config.writing import delivery, gate
 
 from ..admin.conftest import EDIT, HISTORY, LIST, Browser, markup_of, text_of
 from ..api.conftest import Api
@@ -107,6 +108,40 @@ def test_one_editor_requests_and_another_approves(ada, bob):
     assert f"answers request {request.number}" in author.text("/admin/raft_config/logentry/")
     assert f"{both} Fine" in author.text(page)
     assert "waiting for you" not in approver.text(LIST)
+
+
+@pytest.mark.parametrize(("answer", "price"), [("approved", 12), ("declined", 10)])
+def test_answer_whose_reply_was_lost_is_reported_as_stored(bob, monkeypatch, answer, price):
+    number = ask(PRICE=12)
+    send = delivery.send
+
+    def lose_reply(command, *arguments):
+        send(command, *arguments)
+        raise OutcomeUnknownError(command.request_id)
+
+    monkeypatch.setattr(delivery, "send", lose_reply)
+    page = text_of(Browser(bob).send(f"{REQUESTS}{number}/", _answer=answer))
+
+    assert f"Request {number} of ada was {answer} by bob." in page
+    assert "not known yet" not in page
+    assert price == config.PRICE
+
+
+def test_answer_that_may_still_arrive_can_be_sent_again(bob, monkeypatch):
+    number = ask(PRICE=12)
+    approver = Browser(bob)
+
+    def time_out(command, *_arguments):
+        raise OutcomeUnknownError(command.request_id)
+
+    with monkeypatch.context() as patch:
+        patch.setattr(delivery, "send", time_out)
+        page = approver.send(f"{REQUESTS}{number}/", 503, _answer="approved")
+
+    assert "not known yet" in text_of(page)
+    assert config.PRICE == 10
+    approver.send_again(page, _answer="approved")
+    assert config.PRICE == 12
 
 
 def test_expired_request_is_not_shown_as_the_end_of_a_temporary_change(bob):
