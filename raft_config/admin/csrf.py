@@ -15,7 +15,7 @@ from typing import Final, TypeVar
 
 from django.conf import settings  # noqa: TID251 - one of Django's own
 from django.http import HttpRequest, HttpResponse, HttpResponseBase, QueryDict
-from django.middleware.csrf import CsrfViewMiddleware, get_token
+from django.middleware.csrf import CSRF_SESSION_KEY, CsrfViewMiddleware, get_token
 from django.utils.crypto import constant_time_compare, get_random_string
 from django.utils.encoding import escape_uri_path
 
@@ -82,8 +82,11 @@ def csrf_refusal(request: HttpRequest) -> HttpResponse | None:
 def lacks_only_token(request: HttpRequest) -> bool:
     """Whether a rejected form would pass with the current token, so its origin is this site."""
     token = get_token(request)
+    secret = request.META["CSRF_COOKIE"]
     renewed = copy(request)
-    renewed.COOKIES = {**request.COOKIES, settings.CSRF_COOKIE_NAME: request.META["CSRF_COOKIE"]}
+    # Django looks for the secret in a cookie or, with CSRF_USE_SESSIONS, in the session.
+    renewed.COOKIES = {**request.COOKIES, settings.CSRF_COOKIE_NAME: secret}
+    renewed.session = {CSRF_SESSION_KEY: secret}  # type: ignore[assignment]  # it is only read
     renewed.POST = QueryDict(f"csrfmiddlewaretoken={token}")
     return bool(request.POST) and csrf_refusal(renewed) is None
 

@@ -208,6 +208,12 @@ def test_forged_page_is_refused_with_a_way_out(editor, forged):
     assert config.LIMIT == 30
 
 
+@pytest.fixture(params=["cookie", "session"])
+def each_place_of_the_token(request, settings):
+    settings.CSRF_USE_SESSIONS = request.param == "session"
+
+
+@pytest.mark.usefixtures("each_place_of_the_token")
 def test_post_without_csrf_token_changes_nothing(admin_user):
     ada = Browser(admin_user)
     ada.client.handler.enforce_csrf_checks = True
@@ -216,6 +222,7 @@ def test_post_without_csrf_token_changes_nothing(admin_user):
     assert history.changes() == []
 
 
+@pytest.mark.usefixtures("each_place_of_the_token")
 @pytest.mark.parametrize("is_logged_in", [True, False])
 def test_form_of_another_site_is_refused(admin_user, is_logged_in):
     client = Client(enforce_csrf_checks=True)
@@ -227,6 +234,7 @@ def test_form_of_another_site_is_refused(admin_user, is_logged_in):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("each_place_of_the_token")
 @pytest.mark.parametrize("button", ["_save", "_preview"])
 def test_typed_text_survives_the_end_of_the_session(admin_user, button):
     ada = Browser(admin_user)
