@@ -199,7 +199,8 @@ class Comparison:
         assert "raft_config:machines" not in page, "the admin shows a record of ours"
         fields = read_form(page)
         off = {self.model.settings[setting].name for setting in self.model.data.off}
-        for declared, value in self._in_force():
+        for setting, declared in self.model.declared.items():
+            value, stored = self.model.in_force(setting), self.model.data.values.get(setting)
             name, field = declared.name, fields.get(f"value-{declared.name}")
             _same(f"whether the admin resumes {name}", f'resume/?name={name}"' in page, name in off)
             if name in off and not declared.is_secret:
@@ -209,6 +210,9 @@ class Comparison:
                 assert not (is_set and value.plain in html.unescape(page)), (
                     f"the admin shows {name}"
                 )
+            elif not self.model.can_read(setting, stored):
+                # The input offers what is stored for correction, although the default is in force.
+                _same(f"the unreadable {name} in the admin", field, str(stored.plain))
             elif declared.type == "image":
                 assert (_read(value.plain) or "") in page, f"the admin does not show {name}"
             elif declared.type == "bool":

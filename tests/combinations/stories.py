@@ -150,4 +150,9 @@ STORIES = LOSSES | {
         ("sell", 0),
         ("restore_backup", 0),
     ),
+    "the admin offers a value that its new type cannot read": (
+        ("set", "python", 0, ["limit"], AT_ONCE),
+        ("retype",),
+        ("retype",),
+    ),
 }
