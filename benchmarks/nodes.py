@@ -124,8 +124,12 @@ class Agent:
         return found
 
     def close(self) -> None:
-        """End it."""
-        self.process.communicate(timeout=10)
+        """End it. After Ctrl-C, it may be in the middle of a long job."""
+        try:
+            self.process.communicate(timeout=10)
+        except subprocess.TimeoutExpired:
+            self.process.kill()
+            self.process.communicate()
 
 
 class Nodes:
