@@ -1,7 +1,7 @@
 """What a write and a heartbeat cost a leader as its log and its settings grow; one process, SQLite.
 
 The processor time of the steps that a node takes through its database, without any message.
-Then what old sites need, on real nodes (`age`); that takes half an hour.
+Then what old sites need, on real nodes (`age`); that takes half an hour or more.
 """
 
 from __future__ import annotations
