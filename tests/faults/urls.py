@@ -5,6 +5,7 @@ Commands for the state machines have a view here, with the statuses of the API.
 
 import json
 
+from django.db import Error as DatabaseFailure
 from django.http import HttpRequest, HttpResponse, JsonResponse
 from django.urls import path
 from django.views.decorators.csrf import csrf_exempt
@@ -27,7 +28,7 @@ def command(request: HttpRequest, machine: str) -> JsonResponse:
         status = 409
     except exceptions.OutcomeUnknownError:
         status = 504
-    except (exceptions.ProposalError, exceptions.UnsupportedCommandError):
+    except (exceptions.ProposalError, exceptions.UnsupportedCommandError, DatabaseFailure):
         status = 503
     except exceptions.PeerError:
         status = 502
