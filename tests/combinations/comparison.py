@@ -212,7 +212,8 @@ class Comparison:
                 )
             elif not self.model.can_read(setting, stored):
                 # The input offers what is stored for correction, although the default is in force.
-                _same(f"the unreadable {name} in the admin", field, str(stored.plain))
+                shown = float(field) if stored.type in ("int", "float") else field
+                _same(f"the unreadable {name} in the admin", shown, stored.plain)
             elif declared.type == "image":
                 assert (_read(value.plain) or "") in page, f"the admin does not show {name}"
             elif declared.type == "bool":
