@@ -134,8 +134,7 @@ MUTANTS: dict[str, Mutant] = {
     "answered before it is applied here": Mutant(
         edit(delivery._answer_when_applied, "if not node.wait_until_applied(", "if False and ("),
         test=(
-            "tests/writing/test_proposals.py"
-            "::test_change_that_this_node_does_not_apply_in_time_is_of_unknown_outcome"
+            "tests/writing/test_proposals.py::test_change_returns_once_this_node_has_applied_it_too"
         ),
     ),
     "processes do not learn of an applied entry": Mutant(

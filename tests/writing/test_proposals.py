@@ -36,6 +36,7 @@ from raft_config.writing import delivery, leader_client, proposals
 from ..storage.helpers import open_result
 from ..support.peers import (
     GENERATION,
+    PATIENCE_SECONDS,
     SECRETS,
     URLS,
     Peers,
@@ -344,6 +345,26 @@ def test_change_that_this_node_does_not_apply_in_time_is_of_unknown_outcome(node
     with pytest.raises(OutcomeUnknownError) as caught:
         proposals.propose({"LIMIT": 20}, request_id="mine", timeout_seconds=0.05)
     assert caught.value.request_id == "mine"
+
+
+def test_change_returns_once_this_node_has_applied_it_too(node):
+    """The leader's answer arrives before the entry does."""
+    follow(node)
+    deliveries = []
+
+    def propose(commands):
+        message = append(1, Entry(LAST + 1, 1, *commands), previous=(LAST, 1), commit=LAST + 1)
+        deliveries.append(threading.Timer(0.3, receive_apart, args=(node, message)))
+        deliveries[-1].start()
+        return {"index": LAST + 1, "term": 1, "generation": GENERATION}
+
+    node.transport.answers["propose"] = propose
+    try:
+        answer = proposals.propose({"LIMIT": 20}, timeout_seconds=PATIENCE_SECONDS)
+        assert answer.index == node.state.last_applied == LAST + 1
+    finally:
+        for delivery in deliveries:
+            delivery.join()
 
 
 def test_conflict_is_reported_within_a_loop_over_rows_too(node):
