@@ -138,6 +138,12 @@ def test_asking_for_the_sentence_saves_nothing(editor, page, field):
     assert history.changes() == []
 
 
+def test_the_sentence_shows_the_value_while_its_end_is_half_typed(editor):
+    sentence = text_of(editor.send(LIMIT, 200, LIMIT="8", expires_at="2030-", _effect="1"))
+    assert "8" in sentence
+    assert "valid" not in sentence
+
+
 def test_times_work_in_a_project_without_time_zones(editor, settings):
     settings.USE_TZ = False
     assert "Then back to 10." in text_of(editor.send(LIMIT, LIMIT="8", expires_at=moment(hours=1)))

@@ -115,6 +115,12 @@ def test_who_changes_the_value_for_everybody_else_sees_that_the_others_stay(edit
     )
 
 
+def test_an_input_that_only_begins_like_a_condition_is_no_rule(editor):
+    data = typed(editor, "LIMIT", ("staff", "50"))
+    editor.post(PAGE + "LIMIT", {**data, "if-modified": "yes"})
+    assert history.states.current_state("LIMIT").given == Conditional(10, {"staff": 50})
+
+
 @pytest.mark.slow
 def test_change_by_somebody_else_is_not_overwritten(editor, elsewhere):
     data = typed(editor, "LIMIT", ("staff", "50"))

@@ -103,6 +103,13 @@ def test_browser_gets_what_the_pages_show_its_user_without_a_csrf_token():
     assert found == {config.context(user=ada).CHECKOUT}
 
 
+def test_browser_gets_its_own_value_of_a_setting_that_is_not_public():
+    browser = Client()
+    browser.force_login(User.objects.create_superuser("ada"))
+    config.BANNER = Conditional("Hello", {"staff": "Hoi"})
+    assert value("BANNER", client=browser) == "Hoi"
+
+
 def test_share_goes_by_the_targeting_key_or_else_by_the_cookie():
     config.CHECKOUT = on("50 %")
     found = [value("CHECKOUT", {"targetingKey": key}) for key in "abcdefgh"]

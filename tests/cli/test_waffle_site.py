@@ -346,6 +346,14 @@ def test_dry_run_declares_the_flags_that_only_the_code_names(site, settings):
 
 
 @pytest.mark.usefixtures("code")
+def test_import_that_asks_for_declarations_includes_those_of_the_code(site):
+    site.Flag.objects.create(name="unread")
+    refusal = run("import_waffle")
+    assert refusal.code != 0
+    assert '"HOLIDAY_PROMO": (False, "")' in refusal.out
+
+
+@pytest.mark.usefixtures("code")
 def test_dry_run_lists_the_code_that_needs_a_person():
     found = run("import_waffle", "--dry-run", "--json").json["notes"]
     by_place = dict(note.split(": ", 1) for note in found if note.startswith("shop/"))
