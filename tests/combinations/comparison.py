@@ -200,7 +200,8 @@ class Comparison:
         fields = read_form(page)
         off = {self.model.settings[setting].name for setting in self.model.data.off}
         for setting, declared in self.model.declared.items():
-            value, stored = self.model.in_force(setting), self.model.data.values.get(setting)
+            value = self.model.in_force(setting)
+            stored = self.model.data.values.get(setting)
             name, field = declared.name, fields.get(f"value-{declared.name}")
             _same(f"whether the admin resumes {name}", f'resume/?name={name}"' in page, name in off)
             if name in off and not declared.is_secret:

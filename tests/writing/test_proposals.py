@@ -350,12 +350,13 @@ def test_change_that_this_node_does_not_apply_in_time_is_of_unknown_outcome(node
 def test_change_returns_once_this_node_has_applied_it_too(node):
     """The leader's answer arrives before the entry does."""
     follow(node)
-    deliveries = []
+    timers = []
 
     def propose(commands):
         message = append(1, Entry(LAST + 1, 1, *commands), previous=(LAST, 1), commit=LAST + 1)
-        deliveries.append(threading.Timer(0.3, receive_apart, args=(node, message)))
-        deliveries[-1].start()
+        timer = threading.Timer(0.3, receive_apart, args=(node, message))
+        timer.start()
+        timers.append(timer)
         return {"index": LAST + 1, "term": 1, "generation": GENERATION}
 
     node.transport.answers["propose"] = propose
@@ -363,8 +364,8 @@ def test_change_returns_once_this_node_has_applied_it_too(node):
         answer = proposals.propose({"LIMIT": 20}, timeout_seconds=PATIENCE_SECONDS)
         assert answer.index == node.state.last_applied == LAST + 1
     finally:
-        for delivery in deliveries:
-            delivery.join()
+        for timer in timers:
+            timer.join()
 
 
 def test_conflict_is_reported_within_a_loop_over_rows_too(node):
