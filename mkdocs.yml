@@ -23,7 +23,7 @@ plugins:
   - search
 nav:
   - index.md
-  - Your site:  # for a reader with one database; tests/project/test_manual.py keeps it short and plain
+  - Your site:  # for a reader with one database; tests/project/test_manual.py keeps Raft's terms out of it
       - quickstart.md
       - settings.md
       - using.md

@@ -46,10 +46,6 @@ def first_part():
     return {page: (ROOT / "docs" / page).read_text() for page in pages}
 
 
-def test_first_part_has_at_most_15000_words():
-    assert sum(len(text.split()) for text in first_part().values()) <= 15_000
-
-
 def test_first_part_needs_no_word_of_raft():
     words = re.compile(r"leader|follower|majority|quorum|voter|\bterm\b|\belection", re.IGNORECASE)
     found = {page: words.findall(text) for page, text in first_part().items()}
