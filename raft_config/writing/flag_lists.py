@@ -94,10 +94,12 @@ def _later_values(state: SettingState) -> list[Conditional]:
 
 def _undoes(later: Conditional, attribute: str, values: Sequence[Any], *, adds: bool) -> bool:
     """Whether the future value `later` lacks this edit, and so would undo it."""
-    if not adds:
-        return bool(_listed_values(later, attribute, values))
-    is_on_for_everybody = later.value and all(value for _text, value in later.cases)
-    return not is_on_for_everybody and _add_to_lists(later, attribute, values) != later
+    is_same_for_everybody = all(value == later.value for _text, value in later.cases)
+    if is_same_for_everybody:  # a launch, or the end of a beta: no list matters after that
+        return False
+    if adds:
+        return _add_to_lists(later, attribute, values) != later
+    return bool(_listed_values(later, attribute, values))
 
 
 def _refuse_if_not_lasting(state: SettingState, *, is_undone: bool) -> None:

@@ -109,6 +109,19 @@ def test_edit_that_a_scheduled_change_keeps_is_made(later):
     assert [has_flag(1), has_flag(3)] == [False, True]
 
 
+@pytest.mark.parametrize(
+    "later",
+    [Conditional(True, {"tenant is one of 1, 2": True}), Conditional(False)],
+    ids=["launch that keeps the list", "off for everybody"],
+)
+def test_edit_is_made_if_the_scheduled_value_is_the_same_for_everybody(later):
+    config.BETA = listing("1, 2")
+    config.set("BETA", later, apply_at=in_days(1))
+    assert add_to_flag("BETA", "tenant", 3)
+    assert remove_from_flag("BETA", "tenant", 1)
+    assert [has_flag(1), has_flag(3)] == [False, True]
+
+
 def test_nothing_to_change_is_no_error_during_a_roll_out():
     config.BETA = listing("1")
     rollouts.start("BETA", value=True, steps=[("10 %", "1h")])
