@@ -41,6 +41,7 @@ nav:
       - demo.md
       - cluster.md
       - three-servers.md
+      - celery.md
       - deployment.md
       - operations.md
       - monitoring.md

@@ -13,8 +13,8 @@ from .site import HOST, Site, answers, blocks, eventually
 from .test_quickstart import ALONE, URLS
 
 PAGE = "docs/deployment.md"
-(SCHEDULE,) = blocks(PAGE, "Celery with a broker of its own", "python")
-_, BEAT = blocks(PAGE, "Celery with a broker of its own", "console")[0].splitlines()
+(SCHEDULE,) = blocks("docs/celery.md", "Add the schedule", "python")
+_, BEAT, _ = blocks("docs/celery.md", "Start the workers and beat", "console")
 PROCFILE, OTHER_SERVER = blocks(PAGE, "A Procfile", "text")
 
 CELERY = """
