@@ -1,8 +1,11 @@
-"""Celery drives the node: beat starts a task each second, which ticks until the next one.
+"""Celery drives the node: beat sends a tick each second, which drives it until the next one.
+
+In a project's worker, a tick leaves that to a thread and returns, so that the project's own tasks
+keep all processes of the pool. The thread ends when the ticks stop.
 
 Ticks may be late, duplicated or arrive in a burst. That does no harm: deadlines are compared with
-the clock, and ticks are never counted; an old task expires; and a second task returns at once while
-the first one is running.
+the clock, and ticks are never counted; an old task expires; and each process drives only once at a
+time. Several processes may drive at once, because each step locks the node's row.
 """
 
 from __future__ import annotations
@@ -15,12 +18,18 @@ import time
 from collections.abc import Callable
 from dataclasses import replace
 from datetime import datetime, timedelta, timezone
-from functools import wraps
+from functools import partial, wraps
 from typing import Any, Final, ParamSpec, TypeVar
 
 from celery import Celery, Task, current_app, current_task, shared_task
 from celery.schedules import schedule
-from celery.signals import before_task_publish, celeryd_after_setup, worker_shutting_down
+from celery.signals import (
+    before_task_publish,
+    celeryd_after_setup,
+    worker_process_shutdown,
+    worker_shutdown,
+    worker_shutting_down,
+)
 from django.apps import apps
 from django.db import close_old_connections, connections
 
@@ -30,7 +39,9 @@ from .compat import close_pools
 from .conf import get_config
 from .core.events import TakeSnapshot
 from .exceptions import ConfigurationError, NotLeaderError, UnavailableError
-from .node.node import get_node
+from .node.node import Node, get_node
+from .process.connections import own_connections
+from .process.threads import Call, try_spawn
 
 logger = logging.getLogger("raft_config")
 
@@ -55,6 +66,8 @@ class Drive:
         self.is_running = False
         self.is_stopping = False
         """The worker is shutting down, and waits for the tick to end."""
+        self.in_thread: Call[None] | None = None
+        """The latest drive that a tick has left to a thread."""
 
     def extend(self, until: float) -> bool:
         """Extend the drive to `until`. Return True if the caller has to drive: no thread does."""
@@ -97,21 +110,56 @@ def seconds_between_beats() -> float:
 
 
 @shared_task(name="raft_config.tick", ignore_result=True, base=TickTask)
-def tick(intervals: int = 1) -> None:
-    """Drive this node until the next beat, or let a tick that is still running do so.
+def tick(intervals: int = 1, *, blocking: bool = False) -> None:
+    """Drive this node until the next beat, or extend the drive of an earlier tick.
 
-    `intervals` is the number of tick intervals until that beat.
+    `intervals` is the number of tick intervals until that beat. In a worker the task returns at
+    once, unless it is `blocking`. A direct or eager call always blocks: its process may end next.
     """
     node = get_node()
-    interval = seconds_between_beats()
-    if not _drive.extend(node.monotonic() + (1 + SLACK) * intervals * interval):
+    if not _drive.extend(node.monotonic() + (1 + SLACK) * intervals * seconds_between_beats()):
         return
+    if blocking or tick.request.called_directly or tick.request.is_eager:
+        _drive_to_the_end(node)
+        return
+    call = Call(partial(_drive_in_thread, node))
+    if try_spawn("raft-tick", call):
+        _drive.in_thread = call
+    else:
+        _drive_to_the_end(node)
+
+
+def _drive_to_the_end(node: Node) -> None:
     try:
         while not _drive.ends(node.monotonic()):
             close_old_connections()
-            drive(node, min(interval, _drive.until - node.monotonic()))
-    finally:
+            drive(node, min(seconds_between_beats(), _drive.until - node.monotonic()))
+    except BaseException:
+        # Not in `finally`: after a normal end, another thread may have begun the next drive.
         _drive.is_running = False
+        raise
+
+
+def _drive_in_thread(node: Node) -> None:
+    try:
+        # Celery may close the site's connection pool after each of the project's tasks.
+        with own_connections(node.config.database):
+            _drive_to_the_end(node)
+    except Exception:
+        logger.exception("This node is not driven until the next tick")
+
+
+@worker_process_shutdown.connect
+@worker_shutdown.connect
+def _finish_drive(**_: Any) -> None:
+    """Let the thread finish its last tick before the process exits.
+
+    Otherwise each process that the pool replaces would leave a gap in the heartbeats, and with
+    `--max-tasks-per-child 1` the node would never be driven. The wait is limited, because the
+    database may hang.
+    """
+    if _drive.in_thread is not None:
+        _drive.in_thread.done.wait(KEPT_BEATS * seconds_between_beats())
 
 
 @celeryd_after_setup.connect
@@ -276,6 +324,9 @@ class SteadySchedule(schedule):
 
     Celery's own schedule waits until the clock is past the last run. With a clock that was set back
     by an hour, the node would get no ticks for an hour.
+
+    Use it only in a beat that has no other schedule, like that of `raft_node`. Beat sorts all its
+    entries by their own clocks, so after a step of the system clock this one would stall the rest.
     """
 
     def now(self) -> datetime:
@@ -303,7 +354,7 @@ def beat_schedule(*node_ids: str) -> dict[str, dict[str, Any]]:
     return {
         name: {
             "task": "raft_config.tick",
-            "schedule": SteadySchedule(seconds),
+            "schedule": schedule(seconds),
             # One more tick may wait while one runs, or there would be a gap between the two.
             "options": {"queue": queue_name(node_id), "expires": KEPT_BEATS * seconds},
         }

@@ -4,6 +4,7 @@ import threading
 import time
 from dataclasses import replace
 from datetime import datetime, timedelta, timezone
+from types import SimpleNamespace
 from unittest import mock
 from unittest.mock import Mock
 
@@ -12,6 +13,7 @@ import time_machine
 from celery import Celery
 from celery.app.trace import build_tracer
 from celery.beat import Scheduler
+from celery.signals import worker_process_shutdown, worker_shutdown
 from django.apps import apps
 from django.db import OperationalError, connections
 from django.test import override_settings
@@ -20,6 +22,7 @@ from kombu.common import Broadcast
 from raft_config import tasks
 from raft_config.core.events import TakeSnapshot
 from raft_config.exceptions import ConfigurationError, NotLeaderError
+from raft_config.management.commands import raft_node
 from raft_config.node.node import Node
 
 from ..support.peers import (
@@ -221,6 +224,99 @@ def test_snapshot_is_taken_on_demand(node):
     assert node.state.snapshot_index == node.state.last_applied
 
 
+# -- the task in a worker
+
+
+def tick_in_worker(*args, **kwargs):
+    tasks.tick.push_request(called_directly=False)
+    try:
+        tasks.tick.run(*args, **kwargs)
+    finally:
+        tasks.tick.pop_request()
+
+
+def await_end_of_thread():
+    assert tasks._drive.in_thread.done.wait(20)
+
+
+@pytest.fixture
+def held(node, monkeypatch):
+    """A drive that goes on only once `released` is set, and records who drives for how long."""
+    held = SimpleNamespace(released=threading.Event(), threads=set(), seconds=0.0)
+    node.clock = node.monotonic = StoppedClock()
+
+    def drive(node, seconds):
+        assert held.released.wait(20)
+        held.threads.add(threading.current_thread())
+        held.seconds += seconds
+        node.clock.skipped += seconds
+
+    monkeypatch.setattr(tasks, "drive", drive)
+    return held
+
+
+def test_ticks_in_a_worker_return_at_once_and_one_thread_drives_until_they_stop(held):
+    tick_in_worker()
+    tick_in_worker(2)
+    assert held.seconds == 0
+    held.released.set()
+    await_end_of_thread()
+    assert [thread.name for thread in held.threads] == ["raft-tick"]
+    assert held.seconds == pytest.approx((1 + tasks.SLACK) * 2 * TICK)
+
+
+def tick_of_raft_node():
+    (entry,) = raft_node.private_schedule().values()
+    tick_in_worker(*entry["args"], **entry["kwargs"])
+
+
+def eager_tick():
+    tasks.tick.apply(throw=True)
+
+
+@pytest.mark.parametrize("tick", [tick_of_raft_node, eager_tick])
+def test_tick_outside_a_projects_worker_needs_no_thread(held, tick):
+    held.released.set()
+    tick()
+    assert held.threads == {threading.current_thread()}
+
+
+def test_tick_drives_by_itself_if_no_thread_can_be_started(held, monkeypatch):
+    monkeypatch.setattr(tasks, "try_spawn", Mock(return_value=False))
+    held.released.set()
+    tick_in_worker()
+    assert held.threads == {threading.current_thread()}
+
+
+def test_failure_of_the_thread_is_logged_and_the_next_tick_drives_again(node, monkeypatch, caplog):
+    monkeypatch.setattr(tasks, "drive", Mock(side_effect=OSError("disk full")))
+    for _ in range(2):
+        tick_in_worker()
+        await_end_of_thread()
+    assert [str(record.exc_info[1]) for record in caplog.records] == ["disk full"] * 2
+
+
+@pytest.mark.parametrize(
+    "signal", [worker_process_shutdown, worker_shutdown], ids=["child", "main"]
+)
+def test_process_finishes_its_last_tick_before_it_exits(held, monkeypatch, signal):
+    monkeypatch.setattr(tasks, "KEPT_BEATS", 100)
+    assert (tasks._finish_drive, None) in signal.send(sender=None)  # nothing to wait for yet
+    tick_in_worker()
+    threading.Timer(0.02, held.released.set).start()
+    signal.send(sender=None)
+    assert held.seconds == pytest.approx((1 + tasks.SLACK) * TICK)
+
+
+def test_drive_that_hangs_does_not_keep_its_process_from_exiting(held, monkeypatch):
+    monkeypatch.setattr(tasks, "KEPT_BEATS", 0.1)
+    tick_in_worker()
+    worker_process_shutdown.send(sender=None)
+    assert tasks._drive.is_running
+    held.released.set()
+    await_end_of_thread()
+
+
 # -- what a project's Celery is given
 
 
@@ -273,9 +369,10 @@ def beat_of(scheduler, monkeypatch):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seconds", [-3600, 3600])
-def test_beats_go_on_when_the_clock_is_set(monkeypatch, seconds):
+def test_beats_of_raft_node_go_on_when_the_clock_is_set(monkeypatch, seconds):
+    monkeypatch.setattr(raft_node, "INTERVALS", 1)
     app = Celery("test", broker="memory://", set_as_current=False)
-    app.conf.beat_schedule = tasks.beat_schedule()
+    app.conf.beat_schedule = raft_node.private_schedule()
     beat = beat_of(Scheduler(app=app), monkeypatch)
     with time_machine.travel(time.time(), tick=True) as traveller:
         while beat() != (0, 1):
@@ -289,10 +386,25 @@ def test_beats_go_on_when_the_clock_is_set(monkeypatch, seconds):
             assert time.monotonic() < deadline
 
 
+def test_periodic_task_of_the_project_goes_on_after_the_clock_steps_forward(monkeypatch):
+    app = Celery("test", broker="memory://", set_as_current=False)
+    app.conf.beat_schedule = {"report": {"task": "report", "schedule": 1}, **tasks.beat_schedule()}
+    sent = []
+    with time_machine.travel(time.time(), tick=False) as traveller:
+        scheduler = Scheduler(app=app)
+        monkeypatch.setattr(scheduler, "apply_entry", lambda entry, **_: sent.append(entry.task))
+        scheduler.tick()
+        traveller.shift(600)
+        for _ in range(50):
+            scheduler.tick()
+            traveller.shift(0.1)
+    assert sent.count("report") >= 4
+    assert tasks.tick.name in sent
+
+
 def test_beat_after_a_run_in_the_future_comes_within_an_interval():
-    (entry,) = tasks.beat_schedule().values()
     last_run_at = datetime.now(timezone.utc) + timedelta(hours=1)
-    is_due, waits = entry["schedule"].is_due(last_run_at)
+    is_due, waits = tasks.SteadySchedule(TICK).is_due(last_run_at)
     assert not is_due
     assert waits <= TICK
 

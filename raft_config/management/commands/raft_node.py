@@ -40,6 +40,7 @@ def private_schedule() -> dict[str, dict[str, Any]]:
     entry = {
         "task": tick.name,
         "args": (INTERVALS,),
+        "kwargs": {"blocking": True},  # an idle worker would keep polling the broker
         "schedule": schedule,
         "last_run_at": schedule.now() - timedelta(seconds=seconds),
         "options": {"queue": queue_name(), "expires": KEPT_BEATS * seconds},
