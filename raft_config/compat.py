@@ -10,6 +10,7 @@ import signal
 import sys
 import threading
 from collections.abc import Iterator, Mapping
+from concurrent.futures import Executor
 from contextlib import contextmanager
 from contextvars import copy_context
 from functools import cache
@@ -18,7 +19,6 @@ from traceback import walk_stack
 from types import FrameType, SimpleNamespace
 from typing import TYPE_CHECKING, Any, Final
 
-from asgiref.current_thread_executor import CurrentThreadExecutor
 from django.apps import apps
 from django.conf import settings  # noqa: TID251 - before tests change them
 from django.db import connections
@@ -27,7 +27,6 @@ from django.utils.functional import empty
 if TYPE_CHECKING:
     from django.core.mail import EmailMessage
     from django.db.backends.base.base import BaseDatabaseWrapper
-    from django.dispatch import Signal
     from django.http import HttpRequest
     from rest_framework.request import Request
 
@@ -72,23 +71,6 @@ def is_in_own_atomic_block(alias: str) -> bool:
     """Whether a transaction is open, other than those that `TestCase` puts around a test."""
     blocks = connections[alias].atomic_blocks
     return not all(getattr(block, "_from_testcase", False) for block in blocks)
-
-
-@contextmanager
-def connections_replaced_by(stand_in: Any) -> Iterator[None]:
-    """In this thread, `connections[alias]` is the stand-in. No database backend is loaded."""
-    existing = connections._connections  # type: ignore[attr-defined]  # noqa: SLF001
-    before = {alias: getattr(existing, alias, None) for alias in connections}
-    for alias in before:
-        connections[alias] = stand_in
-    try:
-        yield
-    finally:
-        for alias, connection in before.items():
-            if connection is None:
-                del connections[alias]
-            else:
-                connections[alias] = connection
 
 
 def main_frame() -> FrameType | None:
@@ -178,11 +160,6 @@ def is_mariadb(connection: Any) -> bool:
     return bool(connection.mysql_is_mariadb)
 
 
-def has_receivers(sent: Signal) -> bool:
-    """Whether anything was connected to the signal. Unlike `has_listeners`, it takes no lock."""
-    return bool(sent.receivers)
-
-
 def lazy_target(lazy: Any, *, evaluates: bool) -> Any:
     """The object that a `LazyObject` wraps; None if it is not set up, unless `evaluates` is set."""
     if lazy._wrapped is empty and evaluates:  # noqa: SLF001
@@ -209,9 +186,7 @@ def project_context_values() -> list[object]:
     for variable, value in copy_context().items():
         if variable.name == "asgiref.local":
             data = getattr(value, "data", value)  # earlier releases have a plain dict
-            values += [
-                item for item in data.values() if not isinstance(item, CurrentThreadExecutor)
-            ]
+            values += [item for item in data.values() if not isinstance(item, Executor)]
         elif not variable.name.startswith(("raft_config", "deadlock_context")):
             values.append(value)
     return values

@@ -14,11 +14,28 @@ for long work.
 
 from __future__ import annotations
 
-from typing import Final
+from typing import Any, Final
 
 from django.dispatch import Signal
 
-config_changed: Final = Signal()
+
+class _WatchedSignal(Signal):
+    """A signal whose `has_listeners` takes no lock until a receiver is connected.
+
+    Our threads call it often. A process that forks at that moment would inherit the held lock.
+    """
+
+    _was_connected = False
+
+    def connect(self, *args: Any, **kwargs: Any) -> None:
+        super().connect(*args, **kwargs)
+        self._was_connected = True
+
+    def has_listeners(self, sender: Any = None) -> bool:
+        return self._was_connected and super().has_listeners(sender)
+
+
+config_changed: Final[Signal] = _WatchedSignal()
 """A setting has a new value in this process. Sent once per setting, in every process of every node.
 
 Where some visitors have other values, it is sent for these too. The arguments, and what a receiver

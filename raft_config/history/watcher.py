@@ -13,7 +13,6 @@ import threading
 from collections.abc import Mapping
 from typing import Any, Final
 
-from ..compat import has_receivers
 from ..conf import get_config
 from ..exceptions import ConfigurationError
 from ..live.cache import latest
@@ -50,7 +49,7 @@ class Watcher:
     def listen(self, **_: Any) -> None:
         """Start watching, if there are listeners. Calling this again does nothing."""
         try:
-            if self._refresher or not (has_on_change() or has_receivers(config_changed)):
+            if self._refresher or not (has_on_change() or config_changed.has_listeners(Watcher)):
                 return
             refresher = refresher_of(get_config())
         except ConfigurationError:  # the checks report it; no page should fail

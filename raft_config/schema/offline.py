@@ -9,10 +9,13 @@ in every process. A field's tables are queried only when a value is entered.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from contextlib import contextmanager
-from typing import NoReturn
+from contextlib import contextmanager, suppress
+from typing import TYPE_CHECKING, Any, NoReturn
 
-from ..compat import connections_replaced_by
+from django.db import connections
+
+if TYPE_CHECKING:
+    from django.db.backends.base.base import BaseDatabaseWrapper
 
 
 class QueryRefusedError(BaseException):
@@ -31,5 +34,27 @@ class _NoConnection:
 @contextmanager
 def refusing_queries() -> Iterator[None]:
     """In this thread, any use of a database connection raises QueryRefusedError."""
-    with connections_replaced_by(_NoConnection()):
+    before = _remove_connections()
+    stand_in: Any = _NoConnection()
+    for alias in connections:
+        connections[alias] = stand_in
+    try:
         yield
+    finally:
+        _remove_connections()
+        for alias, connection in before.items():
+            connections[alias] = connection
+
+
+def _remove_connections() -> dict[str, BaseDatabaseWrapper]:
+    """Remove this thread's connections from `connections`, and return them by alias.
+
+    Looking up each alias would load its backend, even for a database that is never used.
+    """
+    existing = connections.all(initialized_only=True)
+    aliases = []
+    for alias in connections:
+        with suppress(AttributeError):  # this thread has not used that database
+            del connections[alias]
+            aliases.append(alias)
+    return dict(zip(aliases, existing, strict=True))

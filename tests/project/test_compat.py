@@ -11,11 +11,13 @@ from pathlib import Path
 import pytest
 import requests
 from django.db import close_old_connections, connection
-from django.dispatch import Signal
+from django.db.utils import ConnectionHandler
 from django.utils.functional import SimpleLazyObject
 from rest_framework.request import Request
 
 from raft_config import compat
+from raft_config.schema import offline
+from raft_config.signals import config_changed
 
 DOCUMENTED = {"_meta", "_default_manager", "_base_manager", "_replace", "_asdict", "_fields"}
 WITHOUT_UNDERSCORE = {"close_at", "savepoint_ids", "needs_rollback", "receivers", "get_compiler"}
@@ -52,11 +54,29 @@ def test_mariadb_is_told_from_mysql(db):
     assert compat.is_mariadb(connection) is ("MariaDB" in connection.mysql_server_info)
 
 
-def test_signal_has_receivers_once_one_is_connected():
-    sent = Signal()
-    assert not compat.has_receivers(sent)
-    sent.connect(lambda **_: None, weak=False)
-    assert compat.has_receivers(sent)
+def test_signal_needs_no_lock_until_a_receiver_is_connected(monkeypatch):
+    sent = type(config_changed)()
+    with monkeypatch.context() as patch:
+        patch.delattr(sent, "lock")
+        assert not sent.has_listeners()
+    sent.connect(lambda **_: None, weak=False, dispatch_uid="receiver")
+    assert sent.has_listeners()
+    sent.disconnect(dispatch_uid="receiver")
+    assert not sent.has_listeners()
+
+
+def test_refusing_queries_restores_the_connections_and_loads_no_backend(monkeypatch):
+    databases = {"unused": {"ENGINE": "not.installed"}, "default": {}}
+    handler = ConnectionHandler(databases)
+    monkeypatch.setattr(offline, "connections", handler)
+    before = handler["default"]
+    with offline.refusing_queries():
+        with offline.refusing_queries():
+            pass
+        with pytest.raises(offline.QueryRefusedError):
+            handler["unused"].cursor()
+    assert handler.all(initialized_only=True) == [before]
+    assert handler["default"] is before
 
 
 def test_request_of_django_is_found_in_that_of_the_rest_framework(rf):
