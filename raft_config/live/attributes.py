@@ -3,18 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, KeysView, Mapping, ValuesView
-from contextvars import copy_context
 from functools import partial
 from typing import Any, Final, TypeVar
 
-from django.core.exceptions import SynchronousOnlyOperation
+from django.core.exceptions import ImproperlyConfigured, SynchronousOnlyOperation
 from django.db import DEFAULT_DB_ALIAS
 from django.db.models import Manager, QuerySet
 from django.utils.functional import LazyObject, Promise
 
 from ..compat import lazy_target
 from ..conf import name_of
-from ..process.queries import query_in_thread
+from ..process.queries import query_for_coroutine
 from ..schema.callables import load_callable
 from ..schema.conditions.conditional import NODE
 
@@ -29,7 +28,7 @@ def query(function: Callable[..., Result], *arguments: Any) -> Result:
     try:
         return function(*arguments)
     except SynchronousOnlyOperation:
-        return query_in_thread(DEFAULT_DB_ALIAS, partial(copy_context().run, function, *arguments))
+        return query_for_coroutine(DEFAULT_DB_ALIAS, partial(function, *arguments))
 
 
 def attributes_from(function: object, key: str, subject: object) -> dict[str, Any]:
@@ -64,6 +63,16 @@ def language_spellings(language: str) -> list[str]:
     if "-" not in code:
         return [code]
     return [code, code.replace("-", "_"), code.partition("-")[0]]
+
+
+def user_model() -> Any:
+    """The project's user model; None if it has none, as without `django.contrib.auth`."""
+    from django.contrib.auth import get_user_model  # noqa: PLC0415 - few readers need it
+
+    try:
+        return get_user_model()
+    except ImproperlyConfigured:
+        return None
 
 
 def _groups(user: Any) -> list[str]:

@@ -9,7 +9,6 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from typing import Any, NamedTuple
 
-from django.contrib.auth import get_user_model
 from django.utils.translation import gettext as _
 
 from .. import permissions
@@ -17,7 +16,7 @@ from ..exceptions import InvalidCommandError, noop
 from ..schema import Conditional, Setting, declared, display
 from ..schema.conditions.conditional import ALL, NODE, Clause, Condition, parse_condition
 from ..schema.conditions.localized import clause_phrase, phrase
-from .attributes import USER_ATTRIBUTES
+from .attributes import USER_ATTRIBUTES, user_model
 from .pins import pinned
 from .reader import Reader
 from .visitors import Visitor, for_everybody
@@ -245,11 +244,14 @@ def _assumptions(conditional: Conditional, visitor: Visitor) -> Iterator[str]:
 def find_user(username: str, reader: Any = None) -> Any:
     """Return the user with this username, or None if there is none.
 
-    If `reader` is not allowed to see other users, no lookup is made and the username is returned.
+    If the project has no user model, or `reader` is not allowed to see other users, no lookup is
+    made and the username is returned.
     """
+    users = user_model()
+    if users is None:
+        return username
     if reader is not None and not permissions.sees_users(reader):
         return reader if username == reader.get_username() else username
-    users = get_user_model()
     try:
         return users._default_manager.get_by_natural_key(username)  # noqa: SLF001 -- Django's API
     except users.DoesNotExist:

@@ -41,6 +41,7 @@ from .attributes import (
     language_spellings,
     lower_names,
     query,
+    user_model,
 )
 
 if TYPE_CHECKING:
@@ -321,12 +322,13 @@ def attribute_names() -> frozenset[str] | None:
 
 def example_attributes() -> dict[str, Any] | None:
     """Return the project's attributes for a dummy request and any user; None if that fails."""
-    from django.contrib.auth import get_user_model  # noqa: PLC0415 - few readers need it
-
     config = get_config()
     user = None
     if config.user_context:
-        users = get_user_model()._default_manager  # noqa: SLF001
+        model = user_model()
+        if model is None:
+            return None
+        users = model._default_manager  # noqa: SLF001
         user = users.first() or users.model()
     request_attributes = _examples_from(config.context, "CONTEXT", _dummy_request())
     user_attributes = _examples_from(config.user_context, "USER_CONTEXT", user)
@@ -336,13 +338,15 @@ def example_attributes() -> dict[str, Any] | None:
 
 
 def _dummy_request() -> HttpRequest:
-    from django.contrib.auth.models import AnonymousUser  # noqa: PLC0415 - needs the apps
-    from django.contrib.sessions.backends.base import SessionBase  # noqa: PLC0415 - likewise
+    from django.contrib.sessions.backends.base import SessionBase  # noqa: PLC0415 - rarely needed
 
     request = HttpRequest()
     request.method = "GET"
     request.META = {"SERVER_NAME": "localhost", "SERVER_PORT": "80", "REMOTE_ADDR": "127.0.0.1"}
-    request.user = AnonymousUser()
+    if apps.is_installed("django.contrib.auth"):
+        from django.contrib.auth.models import AnonymousUser  # noqa: PLC0415 - needs the app
+
+        request.user = AnonymousUser()
     request.session = SessionBase()
     return request
 

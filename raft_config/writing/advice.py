@@ -15,7 +15,6 @@ from typing import Any, Final
 
 from django.apps import apps
 from django.conf.locale import LANG_INFO
-from django.contrib.auth import get_user_model
 from django.core.exceptions import ValidationError
 from django.db import DatabaseError
 from django.utils.translation import gettext as _
@@ -24,7 +23,7 @@ from .. import permissions
 from ..conf.loader import site_languages
 from ..core.state import PROTOCOL_VERSION
 from ..exceptions import RaftConfigError
-from ..live.attributes import ATTRIBUTES
+from ..live.attributes import ATTRIBUTES, user_model
 from ..live.visitors import attribute_names, is_node_built_in
 from ..node.node import get_node
 from ..schema import Conditional, SchemaError
@@ -118,7 +117,7 @@ def _known_values(clauses: Collection[Clause], reader: Any) -> dict[str, dict[st
     for clause in clauses:
         if clause.attribute == "user":
             usernames += clause.operands
-    if usernames and (reader is None or permissions.sees_users(reader)):
+    if usernames and user_model() and (reader is None or permissions.sees_users(reader)):
         spellings = (form for name in usernames for form in (name, name.lower(), name.title()))
         known["user"] = users_among(spellings)
     return known
@@ -131,10 +130,10 @@ def warnings_about_steps(steps: Iterable[tuple[str, str]], reader: Any = None) -
 
 def users_among(names: Iterable[str]) -> dict[str, str]:
     """The names in `names` that belong to an existing user, each mapped to itself."""
-    user_model: Any = get_user_model()
-    username_field = user_model.USERNAME_FIELD
+    model = user_model()
+    username_field = model.USERNAME_FIELD
     wanted = sorted(set(names))
-    usernames = user_model._default_manager.values_list(username_field, flat=True)  # noqa: SLF001
+    usernames = model._default_manager.values_list(username_field, flat=True)  # noqa: SLF001
     existing: list[Any] = []
     for start in range(0, len(wanted), _USERS_PER_QUERY):
         batch = wanted[start : start + _USERS_PER_QUERY]

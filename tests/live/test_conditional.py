@@ -8,6 +8,8 @@ from contextlib import closing
 from copy import copy
 
 import pytest
+from asgiref.local import Local
+from asgiref.sync import async_to_sync
 from django.contrib.auth.models import AnonymousUser, Group, User
 from django.core.exceptions import ValidationError
 from django.http import HttpResponse
@@ -149,6 +151,25 @@ def test_user_is_looked_up_in_an_async_view_too():
         return HttpResponse(str(config.CHECKOUT))
 
     assert asyncio.run(settings_for_visitor(view)(request)).content == b"True"
+
+
+@pytest.mark.usefixtures("site")
+@pytest.mark.parametrize("server", ["asgi", "wsgi"])
+def test_query_of_an_async_view_sees_its_locals_and_its_language(server):
+    Group.objects.create(name="bakery-de")
+    config.CHECKOUT = Conditional(value=False, when={"slow": True})
+    current = Local()
+
+    def is_subscribed():
+        return Group.objects.filter(name=f"{current.tenant}-{translation.get_language()}").exists()
+
+    async def view():
+        current.tenant = "bakery"
+        with translation.override("de"):
+            return config.context(slow=is_subscribed).CHECKOUT
+
+    value = asyncio.run(view()) if server == "asgi" else async_to_sync(view)()
+    assert value is True
 
 
 @pytest.mark.usefixtures("site")
