@@ -38,7 +38,7 @@ from .consequences import (
     timeline_consequence,
 )
 from .differences import Difference
-from .rule_warnings import item_warnings, redundancy_warnings, rules_matter
+from .rule_warnings import item_warnings, order_warnings, redundancy_warnings, rules_matter
 from .trial import Present, Trial, run_trial
 
 _rollout_requirement: Callable[[Rollout, str], str] = hook("rollout_requirement")
@@ -285,6 +285,8 @@ class _Change:
             return
         for text in item_warnings(self.after, self.wording):
             yield Consequence(ConsequenceKind.DOUBTFUL_ITEM, self.name, text)
+        for text in order_warnings(self.name, self.after.conditional, self.wording):
+            yield Consequence(ConsequenceKind.DOUBTFUL_CONDITION, self.name, text)
         for text in redundancy_warnings(self.name, self.after.conditional, self.wording):
             yield Consequence(ConsequenceKind.REDUNDANT_RULE, self.name, text)
         if self._drops_unreadable_rules:

@@ -1,10 +1,11 @@
-"""Warnings about rules that have no effect, and about list items of an unexpected type.
+"""Warnings about rules that may have no effect, and about list items of an unexpected type.
 
 The usual mistake is to turn a flag on and to add "Beta testers: on", which gives it to everybody.
 """
 
 from __future__ import annotations
 
+from itertools import islice
 from typing import Any, Final
 
 from django.utils.translation import gettext as _
@@ -13,10 +14,30 @@ from ..history.timeline_text import Wording
 from ..live.setting_state import SettingState
 from ..schema import Conditional, setting_of, shorten
 from ..schema.conditions.localized import audience
+from ..schema.conditions.named_users import overridden_rules
 from ..schema.conditions.redundancy import redundant_rules
 
 MAX_WARNINGS: Final = 5
 MAX_QUOTED: Final = 60
+
+
+def order_warnings(name: str, value: Any, wording: Wording) -> list[str]:
+    """A sentence for each rule for named users that an earlier rule can override."""
+    if not isinstance(value, Conditional):
+        return []
+    warnings = []
+    for rule, earlier in islice(overridden_rules(value), MAX_WARNINGS):
+        text = _(
+            "%(name)s: the earlier rule for %(earlier)s can override the rule for %(who)s, because "
+            "the first rule that holds decides. To prevent that, move the rule for %(who)s up."
+        )
+        facts = {
+            "name": wording.name(name),
+            "who": shorten(audience(rule), MAX_QUOTED),
+            "earlier": shorten(audience(earlier), MAX_QUOTED),
+        }
+        warnings.append(text % facts)
+    return warnings
 
 
 def redundancy_warnings(name: str, value: Any, wording: Wording) -> list[str]:
@@ -25,8 +46,11 @@ def redundancy_warnings(name: str, value: Any, wording: Wording) -> list[str]:
     if setting is None or not isinstance(value, Conditional):
         return []
     facts = {"name": wording.name(name), "value": wording.value(setting, value.value)}
+    overridden = dict(overridden_rules(value))
     warnings = []
     for rule, later in list(redundant_rules(value).items())[:MAX_WARNINGS]:
+        if rule in overridden:  # it should be moved, not removed: see `order_warnings`
+            continue
         facts["who"] = shorten(audience(rule), MAX_QUOTED)
         if later:
             facts["later"] = shorten(audience(later), MAX_QUOTED)

@@ -132,3 +132,39 @@ def test_rule_whose_group_is_gone_is_marked_and_a_test_for_a_value_needs_no_inpu
     assert row.get_by_label("Compared with").count() == 0
     ada.press("Save")
     assert latest().conditional["CHECKOUT"].cases[1] == ("company has a value", True)
+
+
+def test_new_rule_stands_first_while_it_names_users_unless_it_is_moved(visit, declare):
+    declare(CHECKOUT=Setting(default=False))
+    config.CHECKOUT = Conditional(value=False, when={"staff": True, "10 %": True})
+    ada = visit()
+    ada.edit("name=CHECKOUT")
+    add_rule(ada, "User")
+    row = ada.page.locator("[data-raft-rules] tr:has(:focus)")
+
+    def place_with(comparison):
+        row.get_by_label("Comparison").select_option(comparison)
+        return row.evaluate("row => row.rowIndex")
+
+    assert [place_with("is"), place_with("ends with"), place_with("is one of")] == [1, 3, 1]
+    row.get_by_label("Move down").click()
+    assert [place_with("ends with"), place_with("is")] == [2, 2]
+    row.get_by_label("Compared with").fill("admin")
+    row.get_by_role("checkbox").uncheck()
+    ada.press("Save")
+    assert "the earlier rule for staff can override the rule for admin" in ada.text()
+    assert latest().conditional["CHECKOUT"].cases[1] == ("user is admin", False)
+
+
+def test_button_that_removes_a_name_stays_beside_it_at_each_width(visit, declare):
+    declare(CHECKOUT=Setting(default=False))
+    config.CHECKOUT = Conditional(value=False, when={"user is one of a, b, c, d, e": True})
+    ada = visit()
+    ada.edit("name=CHECKOUT")
+    rules = ada.page.locator("[data-raft-rules]")
+    names = rules.get_by_label("Compared with")
+    buttons = rules.get_by_text("\N{MULTIPLICATION SIGN}")
+    tops = "all => all.map(part => part.getBoundingClientRect().top)"
+    for width in range(340, 640, 20):
+        ada.page.set_viewport_size({"width": width, "height": 700})
+        assert buttons.evaluate_all(tops) == names.evaluate_all(tops)

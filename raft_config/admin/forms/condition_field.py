@@ -74,6 +74,14 @@ def row_numbers(data: QueryDict) -> list[str]:
     return numbers
 
 
+def typed_condition(sent: str) -> Condition | None:
+    """The condition that was typed as text; None if it is invalid, or comes from the builder."""
+    try:
+        return parse_condition(_with_commas(sent))
+    except SchemaError:
+        return None
+
+
 def _with_commas(text: str) -> str:
     """Join the lines of a pasted column with commas. Other line breaks become spaces."""
     lines = [line.strip() for line in text.split("\n") if line.strip()]

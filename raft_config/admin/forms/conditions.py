@@ -13,8 +13,9 @@ from django.utils.translation import gettext as _
 from ...live.setting_state import state_in
 from ...schema import Conditional, Setting
 from ...schema.conditions import parse_condition
+from ...schema.conditions.named_users import names_users
 from ...state_machine import Value
-from .condition_field import BLANK, IF, ConditionField, row_numbers
+from .condition_field import BLANK, IF, ConditionField, row_numbers, typed_condition
 from .inputs import field_of, is_untouched
 from .settings import RESET, VALUE, SettingsForm
 from .shown import Shown
@@ -71,7 +72,7 @@ class ConditionsForm(SettingsForm):
         self.before = self._as_conditional(self.conflicting.get(name, self.seen[name]))
         cases = {str(number): case for number, case in enumerate(self.before.cases)}
         if self.is_bound:
-            self.numbers = sent_numbers
+            self.numbers = self._with_new_users_first(sent_numbers, cases)
         else:
             self.numbers = [str(number) for number in range(len(cases) + NEW_ROWS)]
         is_unreadable = isinstance(self.before.value, UnreadableValue)
@@ -83,6 +84,23 @@ class ConditionsForm(SettingsForm):
             text, value = cases.get(number, ("", self.new_value))
             self.values[THEN + number] = value
             self.fields |= self._row(number, text, value)
+
+    def _with_new_users_first(
+        self, numbers: list[str], stored_cases: Mapping[str, tuple[str, Any]]
+    ) -> list[str]:
+        """Move new rules that name users to the top, where no other rule overrides them.
+
+        This is for typed rules, whose empty rows come last. The builder moves its rows itself.
+        """
+        stored_texts = {text for text, _value in stored_cases.values()}
+        first = []
+        for number in numbers:
+            if number in stored_cases:
+                continue
+            condition = typed_condition(self.posted.get(IF + number, ""))
+            if condition and names_users(condition) and str(condition) not in stored_texts:
+                first.append(number)
+        return first + [number for number in numbers if number not in first]
 
     def _row(self, number: str, text: str, value: Any) -> dict[str, forms.Field]:
         field = field_of(self.name, self.setting, value, THEN + number, self.posted)

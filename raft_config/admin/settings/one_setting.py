@@ -22,7 +22,7 @@ from ...schema.conditions import parse_condition
 from ...schema.conditions.localized import phrase
 from ...writing.advice import warnings_about
 from ...writing.command_builder import with_conditions
-from ...writing.rule_warnings import redundancy_warnings
+from ...writing.rule_warnings import order_warnings, redundancy_warnings
 from ..base import PageAdmin
 from ..change_preview import WORDING
 from ..changes import applied_rows
@@ -113,6 +113,7 @@ class SettingPage(Editor):
             if self.editable:
                 warnings = warnings_about(conditional, request.user)
                 if not row.details.rollout:
+                    warnings += order_warnings(self.name, conditional, WORDING)
                     warnings += redundancy_warnings(self.name, conditional, WORDING)
                 context |= vocabulary(request) | {"warnings": warnings, "is_tried": self.is_tried}
         recent_changes = records.recent(self.name, PAST_CHANGES)

@@ -5,12 +5,14 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Any, Final
 
+from django.utils.text import capfirst
 from django.utils.translation import gettext as _
 from django.utils.translation import ngettext
 
 from ..wording import isolated, shorten
 from .conditional import Conditional, parse_condition
 from .localized import audience, joined
+from .named_users import overridden_rules
 
 MAX_AUDIENCE: Final = 50
 MAX_NAMED: Final = 3
@@ -24,6 +26,8 @@ def flag_summary(flag: Conditional) -> str:
         cases.pop()
     if not cases:
         return _("On for everybody") if flag.value else _("Off for everybody")
+    if any(overridden_rules(flag)):
+        return capfirst(_in_order(flag, lambda is_on: _("on") if is_on else _("off")))
     differing = [text for text, value in cases if value != flag.value]
     exceptions = [text for text, value in cases if value == flag.value]
     if flag.value:
@@ -49,6 +53,8 @@ def cases_summary(conditional: Conditional, write: Callable[[Any], str]) -> str:
         )
         who = audiences([text for text, _value in conditional.cases])
         return line % {"value": write(conditional.value), "who": who}
+    if any(overridden_rules(conditional)):
+        return _in_order(conditional, write)
     cases = (
         _("%(value)s for %(who)s") % {"value": write(value), "who": audiences([text])}
         for text, value in conditional.cases
@@ -57,6 +63,15 @@ def cases_summary(conditional: Conditional, write: Callable[[Any], str]) -> str:
         "cases": ", ".join(cases),
         "value": write(conditional.value),
     }
+
+
+def _in_order(conditional: Conditional, write: Callable[[Any], str]) -> str:
+    """Show which rule comes first: “on for Panel, else off for ada, else on”."""
+    line = "…" if len(conditional.cases) > MAX_NAMED else write(conditional.value)
+    for text, value in reversed(conditional.cases[:MAX_NAMED]):
+        case = _("%(value)s for %(who)s") % {"value": write(value), "who": audiences([text])}
+        line = _("%(cases)s, else %(value)s") % {"cases": case, "value": line}
+    return line
 
 
 def audiences(conditions: Sequence[str]) -> str:

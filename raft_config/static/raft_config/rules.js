@@ -82,12 +82,13 @@
       const changeList = (change) => () => { change(); drawValues(true); update(); notify(values); };
       const isSplit = ["is", ...LISTS].includes(operator) || /with|contain/.test(operator);
       values.replaceChildren(
-        ...operands.flatMap((operand, place) => [
+        ...operands.map((operand, place) => element(
+          "span", { className: "raft-operand" },
           isChosen
             ? required(select(words.operand, choices, operand, setter(place, String)))
             : input(words.operand, isSplit && valuesIn(operand, operator).length > 1 ? `"${operand}"` : operand, setter(place, (text) => (isSplit ? valuesIn(text, operator) : text)), isSplit && { onpaste: onPastedColumn(operator, (pasted) => changeList(() => operands.splice(place, 1, ...pasted))()) }),
           ...(operands.length > 1 ? [button("×", words.removeOperand, changeList(() => operands.splice(place, 1)))] : []),
-        ]),
+        )),
         ...(LISTS.includes(operator) ? [button("+", words.addOperand, changeList(() => operands.push("")))] : []),
       );
       if (focused) Array.from(values.querySelectorAll("select, input")).pop().focus();
@@ -199,11 +200,14 @@
     }
   }
 
+  const namesUsers = (clauses) => clauses.some(([attribute, operator]) => attribute === "user" && ["is", "is one of"].includes(operator));
+
   function enhanceBuilder(builder, key) {
     const body = builder.querySelector("tbody");
     const rows = () => Array.from(body.children);
     const conditionOf = (row) => row.querySelector("[name^=if-]");
     const highest = () => Math.max(-1, ...rows().map((row) => Number(row.dataset.raftNumber)));
+    const movedByHand = new Set();
     let lastNumber = highest();
 
     function addRow(number) {
@@ -215,8 +219,28 @@
     function move(row, isUp) {
       const neighbour = isUp ? row.previousElementSibling : row.nextElementSibling;
       if (neighbour) row[isUp ? "after" : "before"](neighbour);
-      builder.querySelector("[data-raft-moved]").textContent = builder.dataset.raftPlace.replace("#", rows().indexOf(row) + 1);
+      movedByHand.add(row);
+      announcePlace(row);
       notify(body);
+    }
+
+    function announcePlace(row) {
+      builder.querySelector("[data-raft-moved]").textContent = builder.dataset.raftPlace.replace("#", rows().indexOf(row) + 1);
+    }
+
+    /* A new rule stands first while it names users, so that no other rule overrides it. */
+    function placeNewRule(row) {
+      let isFirst = false;
+      row.addEventListener("input", () => {
+        const belongsFirst = namesUsers(clausesOf(conditionOf(row)));
+        if (belongsFirst === isFirst || movedByHand.has(row)) return;
+        isFirst = belongsFirst;
+        const others = rows().filter((other) => other !== row);
+        if (isFirst) row.after(...others);
+        else row.before(...others);
+        row.scrollIntoView({ block: "nearest" });
+        announcePlace(row);
+      });
     }
 
     function enhanceRow(row) {
@@ -232,8 +256,10 @@
 
     const add = button(builder.dataset.raftAdd, "", () => {
       lastNumber = Math.max(lastNumber, highest()) + 1;
-      enhanceRow(addRow(lastNumber));
-      body.lastElementChild.querySelector("select").focus();
+      const row = addRow(lastNumber);
+      enhanceRow(row);
+      if (body.hasAttribute("data-raft-rules")) placeNewRule(row);
+      row.querySelector("select").focus();
     });
 
     function draw() {
