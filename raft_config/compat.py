@@ -224,14 +224,6 @@ def authenticate(request: Request) -> None:
     _ = request.user
 
 
-def take_over_api_request(request: Request, earlier: Request) -> None:
-    """Copy the user, the parsed body and other attributes of an earlier DRF request to this one."""
-    vars(request).update(vars(earlier), parser_context=request.parser_context)
-    # These also set the attributes of Django's request.
-    request.user = earlier.user
-    request.auth = earlier.auth
-
-
 def send_noting_refusals(
     mail: EmailMessage, timeout_seconds: float
 ) -> tuple[bool, dict[str, tuple[int, bytes]]]:

@@ -8,11 +8,11 @@ from __future__ import annotations
 
 import inspect
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import suppress
+from contextlib import AbstractContextManager, nullcontext, suppress
 from dataclasses import dataclass
 from functools import partial, wraps
 from types import SimpleNamespace
-from typing import Any, TypeVar, cast, get_type_hints
+from typing import TYPE_CHECKING, Any, TypeVar, cast, get_type_hints
 
 from asgiref.sync import iscoroutinefunction, sync_to_async
 from django.http import Http404, HttpRequest, HttpResponseBase, HttpResponseRedirect
@@ -29,6 +29,9 @@ from .schema import declared
 from .schema.flag_names import declared_name, readable_name
 from .schema.flag_names import setting_name as setting_name  # noqa: PLC0414 - programs import it
 from .schema.text import parse_boolean
+
+if TYPE_CHECKING:
+    from .live.api_views import ApiCall
 
 __all__ = [
     "FlagRequiredMixin",
@@ -103,7 +106,8 @@ def flag_required(flag: str, redirect_to: Any = None) -> Callable[[ViewFunction]
     """A decorator for a sync, async or DRF view. Visitors who do not have the flag get a 404.
 
     With `redirect_to`, a URL or the name of one, they are redirected instead. That URL gets the
-    arguments of the view if it takes them. With "!NAME", the flag must be off.
+    arguments of the view if it takes them. With "!NAME", the flag must be off. In a DRF view, the
+    flag is checked after `initial()`, like a permission.
     """
     if not isinstance(flag, str):
         raise TypeError(f'Name the flag, as in @flag_required("NEW_CHECKOUT"), not {flag!r}.')
@@ -120,18 +124,19 @@ def flag_required(flag: str, redirect_to: Any = None) -> Callable[[ViewFunction]
 
         def respond(*args: Any, **kwargs: Any) -> Any:
             check = make_check(args, kwargs)
-            if redirect := check.run():
+            if redirect := check.before_view():
                 return redirect
-            page = PrivatePage(check.request)
-            return page.protect(view(*args, **kwargs))
+            with check.during_view():
+                response = view(*args, **kwargs)
+            return check.after_view(response)
 
         async def respond_async(*args: Any, **kwargs: Any) -> Any:
             check = make_check(args, kwargs)
-            if redirect := await sync_to_async(check.run)():  # finding the user is a query
+            if redirect := await sync_to_async(check.before_view)():  # finding the user is a query
                 return redirect
-            page = PrivatePage(check.request)
-            response = await view(*args, **kwargs)
-            return await sync_to_async(page.protect)(response)  # a cache may be in the database
+            with check.during_view():
+                response = await view(*args, **kwargs)
+            return await sync_to_async(check.after_view)(response)  # a cache may be in the database
 
         is_async = iscoroutinefunction(view) or getattr(owner, "view_is_async", False)
         wrapper = wraps(view)(respond_async if is_async else respond)
@@ -185,21 +190,38 @@ class _Check:
     args: Sequence[Any]
     kwargs: Mapping[str, Any]
 
-    def run(self) -> HttpResponseBase | None:
+    def __post_init__(self) -> None:
+        self._page = PrivatePage(self.request)
+        self._api_call = self._find_api_call()
+
+    def before_view(self) -> HttpResponseBase | None:
         """Return the refusal as a response, or None if the view may be called. Raises Http404."""
         if isinstance(self.redirect_to, str) and self.redirect_to in declared():
             raise TypeError(f"{self.redirect_to} is not a URL. For two flags, use two decorators.")
-        is_api_view = hasattr(getattr(self.view, "cls", self.instance), "initialize_request")
-        if is_api_view and not is_api_request(self.request):
-            return self._check_before_api()
-        if self._has_flag(self.request):
+        if self._api_call or self._has_flag(self.request):
             return None
         return self._refuse(self.request)
 
-    def _check_before_api(self) -> HttpResponseBase | None:
+    def during_view(self) -> AbstractContextManager[None]:
+        if self._api_call:
+            return self._api_call.checking_after_initial()
+        return nullcontext()
+
+    def after_view(self, response: Any) -> Any:
+        """Return what the visitor gets. Raises Http404."""
+        response = self._page.protect(response)
+        if self._api_call:
+            return self._api_call.check_response(response)
+        return response
+
+    def _find_api_call(self) -> ApiCall | None:
+        """None, unless the check must wait for DRF to identify the visitor inside the view."""
+        is_api_view = hasattr(getattr(self.view, "cls", self.instance), "initialize_request")
+        if not is_api_view or is_api_request(self.request):
+            return None
         from .live.api_views import ApiCall  # noqa: PLC0415 - it imports DRF
 
-        call = ApiCall(
+        return ApiCall(
             self.view,
             self.instance,
             self.request,
@@ -208,10 +230,6 @@ class _Check:
             has_flag=self._has_flag,
             redirect=self._redirect,
         )
-        if not call.leads_straight_to_initial() and (refusal := call.check_early()):
-            return refusal
-        call.check_after_initial()
-        return None
 
     def _has_flag(self, request: Any) -> bool:
         return flag_is_active(request, self.flag)

@@ -8,7 +8,8 @@ behind a flag.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
 from functools import cache, wraps
 from typing import Any, Final
 
@@ -29,10 +30,8 @@ def notice_api_requests() -> None:
     def construct_and_register(self: Any, request: Any, *args: Any, **options: Any) -> None:
         construct(self, request, *args, **options)
         vars(request)[_WRAPPERS] = (*wrapping_api_requests(request), self)
-        listeners = vars(request).get(_LISTENERS, [])
-        for listener in list(listeners):
-            if listener(self):
-                listeners.remove(listener)
+        for listener in vars(request).get(_LISTENERS, ()):
+            listener(self)
 
     Request.__init__ = construct_and_register  # type: ignore[method-assign]
 
@@ -42,10 +41,16 @@ def wrapping_api_requests(request: Any) -> Sequence[Any]:
     return getattr(request, "__dict__", {}).get(_WRAPPERS, ())  # type: ignore[no-any-return]
 
 
-def on_api_request(request: Any, listener: Callable[[Any], bool]) -> None:
-    """Call `listener` with each new DRF request that wraps `request`, until it returns True."""
+@contextmanager
+def on_api_request(request: Any, listener: Callable[[Any], None]) -> Iterator[None]:
+    """Within the block, call `listener` with each new DRF request that wraps `request`."""
     notice_api_requests()
-    vars(request).setdefault(_LISTENERS, []).append(listener)
+    listeners = vars(request).setdefault(_LISTENERS, [])
+    listeners.append(listener)
+    try:
+        yield
+    finally:
+        listeners.remove(listener)
 
 
 def with_api_attributes(request: Any) -> Any:

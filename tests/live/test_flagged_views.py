@@ -6,7 +6,8 @@ requests pass Django's middleware, and DRF has its default renderers.
 
 import inspect
 import re
-from functools import wraps
+from contextlib import nullcontext, suppress
+from functools import partial, wraps
 from pathlib import Path
 from typing import Annotated
 
@@ -15,7 +16,7 @@ from django.contrib.auth.decorators import login_required
 from django.contrib.auth.mixins import LoginRequiredMixin
 from django.contrib.auth.models import User
 from django.core.cache import cache
-from django.http import HttpResponse, JsonResponse
+from django.http import Http404, HttpResponse, JsonResponse
 from django.template import engines
 from django.template.response import SimpleTemplateResponse
 from django.test import Client
@@ -93,7 +94,7 @@ def assert_closed(**request):
     response = visit(**request)
     assert (response.status_code, response.content) == (404, missing.content)
     assert "Allow" not in response
-    assert {"view", "between"}.isdisjoint(events)
+    assert "view" not in events
 
 
 # -- the kinds of views
@@ -262,9 +263,11 @@ def test_view_is_closed_before_and_after_a_visit_by_somebody_with_the_flag(
 
 
 @pytest.mark.parametrize(("view", "place"), SYNC_VIEWS)
-def test_code_between_the_flag_and_the_view_runs_only_with_the_flag(view, place):
+def test_code_between_the_flag_and_the_view_needs_the_flag_unless_it_precedes_initial(view, place):
     serve(place(view, unchanged, recording))
     assert_closed()
+    precedes_initial = (view, place) in API_VIEWS and place is not on_handler
+    assert events == (["between"] if precedes_initial else [])
     assert (visit(Session="ada").status_code, events) == (200, ["between", "view"])
 
 
@@ -369,7 +372,7 @@ def test_user_with_a_token_is_found_and_authenticated_once(view, place, inner):
 
 def test_two_flags_in_front_of_other_code_share_one_authentication():
     serve(flag_required("other")(in_urls(Api, unchanged, recording)))
-    assert (visit(Token="ada").status_code, events) == (200, ["token", "between", "view"])
+    assert (visit(Token="ada").status_code, events) == (200, ["between", "token", "view"])
 
 
 @pytest.mark.parametrize("place", PLACES[:3])
@@ -379,11 +382,11 @@ def test_request_that_a_decorator_makes_for_itself_does_not_use_up_the_check(pla
     assert_closed(Session="ada", Token="bob")  # DRF prefers the token
 
 
-def test_early_check_of_an_inner_flag_does_not_use_up_the_check_of_the_outer_one():
+def test_inner_flag_does_not_use_up_the_check_of_the_outer_one():
     serve(flag_required("beta")(flag_required("other")(recording(Api.as_view()))))
     with override_config(OTHER=Conditional(False, {"user is bob": True})):
         response = visit(Session="ada", Token="bob")  # DRF prefers the token
-    assert (response.status_code, events) == (404, ["token", "between"])
+    assert (response.status_code, events) == (404, ["between", "token"])
 
 
 class Exhausted(BaseThrottle):
@@ -434,7 +437,7 @@ def test_expired_token_gets_a_401_that_says_nothing_about_the_view(place, inner)
     assert (response.status_code, response["WWW-Authenticate"]) == (401, "Bearer")
     assert response.json() == {"detail": "Incorrect authentication credentials."}
     assert "Allow" not in response
-    assert events == ["token"]
+    assert (events.count("token"), events.count("view")) == (1, 0)
     assert_closed()
     assert_closed(Token="bob")
 
@@ -537,6 +540,94 @@ def test_tenant_that_the_view_finds_in_initial_gets_the_flag(place, inner):
     assert_closed(Customer="8")
 
 
+@pytest.mark.parametrize("place", PLACES)
+def test_tenant_that_the_view_finds_in_dispatch_gets_the_flag(place):
+    class OfTenantInDispatch(Api):
+        def dispatch(self, request):
+            request.customer = int(request.headers["Customer"])
+            try:
+                return super().dispatch(request)
+            finally:
+                del request.customer
+
+    serve(place(OfTenantInDispatch, unchanged, unchanged))
+    assert visit(Customer="7").status_code == 200
+    assert_closed(Customer="8")
+
+
+def test_refusal_holds_if_a_monitoring_agent_wraps_the_exception_handler():
+    class Monitored(Api):
+        def dispatch(self, request):
+            self.handle_exception = partial(self.handle_exception)  # as New Relic does
+            return super().dispatch(request)
+
+    for place in PLACES:
+        serve(place(Monitored, unchanged, unchanged))
+        assert_closed(accept="text/html")
+
+
+def test_decorator_that_tries_the_view_again_is_refused_again():
+    def retrying(view):
+        @wraps(view)
+        def respond(request):
+            with suppress(Http404):
+                return view(request)
+            return view(request)
+
+        return respond
+
+    serve(in_urls(Api, unchanged, retrying))
+    assert_closed()
+
+
+def test_refused_request_may_be_passed_to_the_same_class_without_a_flag():
+    def with_fallback(request):
+        with suppress(Http404):
+            return in_urls(Api, unchanged, unchanged)(request)
+        return Api.as_view()(request)
+
+    serve(with_fallback)
+    assert (visit().status_code, events) == (200, ["view"])
+
+
+def test_response_is_kept_back_if_drf_does_not_call_the_hook(monkeypatch):
+    monkeypatch.setattr("raft_config.live.api_views.on_api_request", lambda *_: nullcontext())
+    serve(in_urls(Api, unchanged, unchanged))
+    assert [visit(Token=name).status_code for name in ("ada", "bob")] == [200, 404]
+
+
+@pytest.mark.parametrize("place", PLACES[:3])
+@pytest.mark.parametrize("view", [Api, Things])
+def test_cached_response_is_for_the_tokens_that_have_the_flag(view, place):
+    view = subclass(view, authentication_classes=[ByBearerToken])
+    serve(place(view, unchanged, cache_page(600)))
+    visit(Token="ada")
+    assert (visit(Token="ada").status_code, events) == (200, ["token"])
+    assert visit(Token="expired").status_code == 401
+    assert_closed(Token="bob")
+    with override_config(BETA=True):
+        assert (visit(Token="bob").status_code, events) == (200, [])
+
+
+@pytest.mark.parametrize("place", PLACES[:3])
+def test_cached_response_is_for_the_tenants_that_have_the_flag_and_is_not_throttled(place):
+    view = subclass(OfTenant)
+    serve(place(view, unchanged, cache_page(600)))
+    visit(Customer="7")
+    view.throttle_classes = [Exhausted]
+    assert (visit(Customer="7").status_code, events) == (200, [])
+    assert visit(Customer="seven", Token="ada").status_code == 200
+    assert_closed(Customer="8")
+
+
+def test_outer_flag_decides_about_a_cached_response_too():
+    serve(flag_required("other", "/else/")(in_urls(Api, unchanged, cache_page(600))))
+    assert visit(Token="bob")["Location"] == "/else/"
+    visit(Token="ada")
+    assert (visit(Token="ada").status_code, events) == (200, ["token"])
+    assert (visit(Token="bob")["Location"], events) == ("/else/", ["token"])
+
+
 @pytest.mark.parametrize("inner", [unchanged, recording])
 def test_bug_in_initial_is_logged_if_the_visitor_is_refused(caplog, inner):
     serve(in_urls(OfTenant, unchanged, inner))
@@ -546,7 +637,7 @@ def test_bug_in_initial_is_logged_if_the_visitor_is_refused(caplog, inner):
         visit(Customer="seven", Token="ada")
 
 
-def test_early_authentication_leaves_the_body_to_the_view_and_the_user_to_django():
+def test_authentication_leaves_the_body_to_the_view_and_the_user_to_django():
     class BySignedBody(BaseAuthentication):
         def authenticate(self, request):
             return USERS[request.data["signed"]], "signature"
@@ -573,7 +664,8 @@ def test_visitor_without_the_flag_is_redirected_even_if_drf_would_refuse_them(in
     view = subclass(Api, throttle_classes=[Exhausted]).as_view()
     serve(flag_required("beta", "/else/")(inner(view)))
     response = visit()
-    assert (response.status_code, response["Location"], events) == (302, "/else/", [])
+    assert (response.status_code, response["Location"]) == (302, "/else/")
+    assert "view" not in events
 
 
 @pytest.mark.parametrize(

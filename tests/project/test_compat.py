@@ -84,7 +84,7 @@ def test_request_of_django_is_found_in_that_of_the_rest_framework(rf):
     assert compat.django_request(Request(request)) is request
 
 
-def test_request_of_the_rest_framework_takes_over_the_user_of_an_earlier_one(rf):
+def test_request_of_the_rest_framework_is_authenticated_once(rf):
     request, calls = rf.get("/"), []
 
     class Once:
@@ -92,14 +92,10 @@ def test_request_of_the_rest_framework_takes_over_the_user_of_an_earlier_one(rf)
             calls.append(compat.authenticate(api_request))
             return "ada", "token"
 
-    earlier = Request(request, authenticators=[Once()])
-    compat.authenticate(earlier)
-    assert request.user == "ada"
-    later = Request(request)
-    compat.take_over_api_request(later, earlier)
-    compat.authenticate(later)
-    assert (later.user, later.auth, len(calls)) == ("ada", "token", 1)
-    assert isinstance(later.successful_authenticator, Once)
+    api_request = Request(request, authenticators=[Once()])
+    compat.authenticate(api_request)
+    compat.authenticate(api_request)
+    assert (request.user, request.auth, len(calls)) == ("ada", "token", 1)
 
 
 def test_form_that_is_given_up_is_not_parsed(rf):
