@@ -26,15 +26,31 @@ nav:
   - Your site:  # for a reader with one database; tests/project/test_manual.py keeps Raft's terms out of it
       - quickstart.md
       - settings.md
+      - types.md
+      - validation.md
+      - secrets.md
+      - files.md
+      - environment.md
+      - custom-types.md
+      - renaming.md
       - using.md
+      - signals.md
+      - testing.md
       - admin.md
+      - scheduling.md
+      - history.md
+      - permissions.md
       - conditions.md
+      - attributes.md
+      - flagged-views.md
+      - switch-off.md
       - rollouts.md
       - approval.md
       - notifications.md
-      - testing.md
+      - webhooks.md
       - one-database.md
       - processes.md
+      - health.md
       - recipes.md
       - constance.md
   - A cluster:
@@ -44,6 +60,7 @@ nav:
       - celery.md
       - deployment.md
       - operations.md
+      - leader-tasks.md
       - monitoring.md
       - security.md
       - etcd.md
@@ -54,6 +71,9 @@ nav:
       - api.md
       - openfeature.md
       - reference.md
+      - limits.md
+      - guard.md
+      - metrics.md
       - databases.md
       - side-effects.md
       - checks.md

@@ -79,8 +79,8 @@ def test_page_names_every_path_code_and_limit():
     codes = {code for _, code, _ in problems._CLUSTER_ERRORS.values()}
     assert all(f"`{code}`" in page for code in codes)
     assert f"{MAX_BODY_BYTES // 2**20} MiB" in page
-    assert "using.md#history" in page
-    assert f"{HISTORY_ENTRIES:,} changes" in PAGE.with_name("using.md").read_text()
+    assert "limits.md#an-old-change-is-missing-from-the-history" in page
+    assert f"{HISTORY_ENTRIES:,} changes" in PAGE.with_name("limits.md").read_text()
     assert f"({RaftConfig.watch_max_waiters})" in page
     assert (
         f"{watch.DEFAULT_TIMEOUT_SECONDS} by default, {inputs.MAX_TIMEOUT_SECONDS} at most" in page

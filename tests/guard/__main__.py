@@ -1,4 +1,4 @@
-"""Print the tables of docs/rollouts.md: `python -m tests.guard`."""
+"""Print the tables of docs/reliability.md: `python -m tests.guard`."""
 
 from __future__ import annotations
 

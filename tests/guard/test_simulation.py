@@ -1,4 +1,4 @@
-"""The first runs of each cell of the table in docs/rollouts.md."""
+"""The first runs of each cell of the table in docs/reliability.md."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A project that is made of the snippets of docs/recipes.md does what the page says."""
+"""A project made of the snippets of docs/recipes.md and flagged-views.md does what they say."""
 
 import json
 import re
@@ -14,7 +14,7 @@ from ..support.project import ROOT, Project
 
 pytestmark = pytest.mark.long
 
-PAGE = (ROOT / "docs/recipes.md").read_text()
+PAGE = (ROOT / "docs/recipes.md").read_text() + (ROOT / "docs/flagged-views.md").read_text()
 FILES = re.findall(r"^```python\n# (\S+\.py)(.*?)\n(.*?)^```", PAGE, re.MULTILINE | re.DOTALL)
 DEBUG, EXPORT, TRY_IMPORT, IMPORT = map(
     shlex.split, re.findall(r"^(?:\$ )?manage.py (.*)", PAGE, re.MULTILINE)
@@ -75,7 +75,7 @@ def test_recipes_for_mail_pages_flags_models_and_menus(copy):
     site = copy()
     shutil.copy(Path(__file__).parents[1] / "support/recipes_in_project.py", site.folder)
     said = site.run("django", "test", "recipes_in_project")
-    assert "Ran 13 tests" in said
+    assert "Ran 14 tests" in said
     assert ("skipped=3" in said) is not HAS_WAGTAIL
 
 

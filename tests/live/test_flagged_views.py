@@ -40,7 +40,7 @@ from raft_config import Conditional, Setting, config
 from raft_config.flags import FlagRequiredMixin, flag_is_active, flag_required
 from raft_config.testing import override_config
 
-RECIPES = Path(__file__).parents[2] / "docs" / "recipes.md"
+GUIDE = Path(__file__).parents[2] / "docs" / "conditions.md"
 USERS = {"ada": User(username="ada", is_staff=True), "bob": User(username="bob")}
 urlpatterns = []
 events = []
@@ -341,7 +341,7 @@ def test_string_annotations_are_resolved_in_the_module_of_the_view():
 
 
 def test_cached_fragment_with_the_key_of_the_manual_follows_the_flag():
-    (opening,) = re.findall(r"`(\{% setting .*\{% cache .*?)`", RECIPES.read_text())
+    (opening,) = re.findall(r"`(\{% setting .*\{% cache .*?)`", GUIDE.read_text())
     text = "{% load cache raft_config %}" + opening.replace("NEW_CHECKOUT", "BETA")
     text += '{% flag "beta" %}new{% else %}old{% endflag %}{% endcache %}'
     serve(lambda _request: HttpResponse(engines["django"].from_string(text).render()))

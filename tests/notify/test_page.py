@@ -1,4 +1,4 @@
-"""docs/notifications.md runs as it stands."""
+"""docs/notifications.md and docs/webhooks.md run as they stand."""
 
 from __future__ import annotations
 
@@ -24,7 +24,8 @@ PAGE = "docs/notifications.md"
 
 @pytest.mark.slow
 def test_page_runs_from_top_to_bottom(hook, configure, mailbox, monkeypatch):
-    targets, _test, example, verify, _list = (text for _, _, text in blocks(PAGE))
+    targets, _test, _list = (text for _, _, text in blocks(PAGE))
+    verify, example = (text for _, _, text in blocks("docs/webhooks.md"))
     heard, names = [], {"RAFT_CONFIG": {}}
     monkeypatch.setitem(sys.modules, "shop.audit", SimpleNamespace(record=heard.append, __spec__=1))
     with web_server() as chat:
@@ -49,5 +50,5 @@ def test_page_runs_from_top_to_bottom(hook, configure, mailbox, monkeypatch):
 
 
 def test_page_names_every_type():
-    text = (DOCS / "notifications.md").read_text()
+    text = (DOCS / "webhooks.md").read_text()
     assert [title for title in TITLES if f"`{title}`" not in text] == []

@@ -23,16 +23,35 @@ from django.test import Client, RequestFactory, override_settings
 from markdown.extensions.toc import slugify
 
 from benchmarks import fast_settings
-from raft_config import config, context_processors
+from raft_config import Conditional, config, context_processors
 from raft_config.schema import Setting, registry
 from raft_config.schema.declarative import registry as classes
 from raft_config.schema.kinds import BUILTIN
 from raft_config.signals import config_changed
 
+from ..cli.conftest import Stdin
+from ..cli.test_pages import Shell, require_same
+
 ROOT = Path(__file__).resolve().parents[2]
 PAGES_OF_DOCS = [f"docs/{path.name}" for path in sorted((ROOT / "docs").glob("*.md"))]
 PAGES = ["docs/architecture.md"]
-PAGES_ABOUT_THE_PROJECT = ["docs/settings.md", "docs/using.md"]
+PAGES_ABOUT_THE_PROJECT = [
+    "docs/attributes.md",
+    "docs/custom-types.md",
+    "docs/environment.md",
+    "docs/files.md",
+    "docs/history.md",
+    "docs/renaming.md",
+    "docs/scheduling.md",
+    "docs/secrets.md",
+    "docs/settings.md",
+    "docs/signals.md",
+    "docs/switch-off.md",
+    "docs/types.md",
+    "docs/using.md",
+    "docs/validation.md",
+]
+"""Their Python and console blocks run here, starting with the settings of the quickstart."""
 
 RUN_BY_THEIR_OWN_TEST = {
     "README.md": ("installed/test_quickstart.py", 5),
@@ -40,19 +59,21 @@ RUN_BY_THEIR_OWN_TEST = {
     "docs/approval.md": ("approvals/test_page.py", 4),
     "docs/celery.md": ("installed/test_deployment.py", 5),
     "docs/cli.md": ("cli/test_pages.py", 4),
-    "docs/conditions.md": ("cli/test_pages.py", 7),
+    "docs/conditions.md": ("cli/test_pages.py", 6),
     "docs/constance.md": ("cli/test_pages.py", 2),
     "docs/deployment.md": ("installed/test_deployment.py", 6),
     "docs/etcd.md": ("etcd/test_page.py", 3),
-    "docs/notifications.md": ("notify/test_page.py", 5),
+    "docs/flagged-views.md": ("integration/test_recipes.py", 2),
+    "docs/notifications.md": ("notify/test_page.py", 3),
     "docs/one-database.md": ("e2e/test_one_database.py", 4),
     "docs/openfeature.md": ("cli/test_pages.py", 2),
     "docs/operations.md": ("cluster/test_page.py", 8),
     "docs/quickstart.md": ("installed/test_quickstart.py", 5),
-    "docs/recipes.md": ("integration/test_recipes.py", 25),
+    "docs/recipes.md": ("integration/test_recipes.py", 23),
     "docs/rollouts.md": ("cli/test_pages.py", 4),
     "docs/testing.md": ("integration/test_project_tests.py", 3),
     "docs/three-servers.md": ("installed/test_three_servers.py", 19),
+    "docs/webhooks.md": ("notify/test_page.py", 2),
 }
 """How many each of them has. If you add one, make sure that it is run."""
 
@@ -94,6 +115,18 @@ def test_snippet_runs_as_it_stands(where: str, code: str) -> None:
     run(where, code, {})
 
 
+def run_session(session: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Type each command of a console block, and compare what it prints."""
+    shell = Shell(lambda text: monkeypatch.setattr(sys, "stdin", Stdin(text)))
+    for example in re.split(r"^\$ ", session, flags=re.MULTILINE)[1:]:
+        command, _, expected = example.partition("\n")
+        if command.startswith("export "):
+            name, value = command.removeprefix("export ").split("=")
+            monkeypatch.setenv(name, value)
+        else:
+            require_same(command, expected, shell(command))
+
+
 @pytest.fixture
 def _forgotten():
     """Forget what a page declares, registers and puts into the environment."""
@@ -112,13 +145,23 @@ def _forgotten():
 @pytest.mark.django_db(transaction=True)
 @pytest.mark.usefixtures("_forgotten")
 @pytest.mark.parametrize("page", PAGES_ABOUT_THE_PROJECT)
-def test_page_about_the_project_runs_from_top_to_bottom(page: str, tmp_path: Path) -> None:
-    quickstart = {"SITE_NAME": Setting("My shop"), "MAX_ITEMS": Setting(20)}
-    names: dict[str, Any] = {"__name__": "page", "RAFT_CONFIG": {"SETTINGS": quickstart}}
-    for where, code in snippets(page):
-        given = {**names.get("RAFT_CONFIG", {}), "VERSION_FILE": str(tmp_path / "version")}
-        with override_settings(RAFT_CONFIG=given):
-            run(where, code, names)
+def test_page_about_the_project_runs_from_top_to_bottom(
+    page: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("RAFT_KEY", "for the tests only, and long enough for that")
+    declared = {"SITE_NAME": Setting("My shop"), "MAX_ITEMS": Setting(20)}
+    names: dict[str, Any] = {"__name__": "page", "RAFT_CONFIG": {"SETTINGS": declared}}
+    version_file = {"VERSION_FILE": str(tmp_path / "version")}
+    if "<!-- given: a flag with rules -->" in (ROOT / page).read_text():
+        declared["NEW_CHECKOUT"] = Setting(False)
+        with override_settings(RAFT_CONFIG=names["RAFT_CONFIG"] | version_file):
+            config.set("NEW_CHECKOUT", Conditional(False, {"staff": True, "10 %": True}))
+    for where, language, code in blocks(page):
+        with override_settings(RAFT_CONFIG=names["RAFT_CONFIG"] | version_file):
+            if language == "python":
+                run(where, code, names)
+            elif language == "console":
+                run_session(code, monkeypatch)
             assert [
                 message
                 for message in run_checks(tags=["raft_config"], databases=[])
@@ -128,7 +171,7 @@ def test_page_about_the_project_runs_from_top_to_bottom(page: str, tmp_path: Pat
 
 @pytest.mark.parametrize("page", [*PAGES, *PAGES_ABOUT_THE_PROJECT])
 def test_there_are_snippets_to_run(page: str) -> None:
-    assert snippets(page)
+    assert blocks(page)
 
 
 @pytest.mark.django_db(transaction=True)
@@ -138,14 +181,13 @@ def test_receiver_and_task_of_the_pages_are_called(
     names: dict[str, Any] = {"__name__": "page"}
     given = {"SETTINGS": {"MAX_ITEMS": Setting(20)}, "VERSION_FILE": str(tmp_path / "version")}
     with override_settings(RAFT_CONFIG=given):
-        for where, code in snippets("docs/using.md"):
-            if "@receiver" in code:
-                run(where, code, names)
+        for where, code in snippets("docs/signals.md"):
+            run(where, code, names)
         try:
             config.set("MAX_ITEMS", 30, user="eve")
         finally:
             names["config_changed"].disconnect(names["report"])
-        for where, code in snippets("docs/cluster.md"):
+        for where, code in snippets("docs/cluster.md") + snippets("docs/leader-tasks.md"):
             run(where, code, names)
         names["nightly"]()
     assert capsys.readouterr().out.startswith("eve changed MAX_ITEMS\nOnly one node")
@@ -162,7 +204,7 @@ def test_template_of_the_page_shows_the_setting_twice() -> None:
 def test_snippet_of_the_page_gives_a_health_page() -> None:
     urls = ModuleType("urls")
     names = vars(urls) | {"urlpatterns": []}
-    for where, code in snippets("docs/monitoring.md"):
+    for where, code in snippets("docs/health.md"):
         run(where, code, names)
     urls.urlpatterns = names["urlpatterns"]
     with override_settings(ROOT_URLCONF=urls):
@@ -191,7 +233,9 @@ def test_page_about_state_machines_runs_and_shows_the_code_of_the_demo(monkeypat
 RUN_HERE = {
     *((page, "python") for page in (*PAGES, *PAGES_ABOUT_THE_PROJECT)),
     *(("docs/using.md", "html+django"), ("docs/benchmarks.md", "python")),
-    ("docs/monitoring.md", "python"),
+    *((page, "console") for page in PAGES_ABOUT_THE_PROJECT),
+    ("docs/health.md", "python"),
+    ("docs/leader-tasks.md", "python"),
     *(("docs/state-machines.md", "python"), ("docs/cluster.md", "python")),
 }
 

@@ -19,6 +19,7 @@ from django.urls import include, path
 from rest_framework.decorators import api_view
 from rest_framework.response import Response
 from shop.models import Customer, OrderForm, Product
+from shop.offers import offers
 from shop.views import Receipt, checkout
 
 from raft_config import Conditional, config, rollouts
@@ -49,6 +50,7 @@ def of_customer(request, pk):
 
 urlpatterns = [
     path("checkout/", checkout),
+    path("offers/", offers),
     path("class/", Plain.as_view()),
     path("of/<int:pk>/", of_customer),
     *(path(f"{engine}/", page, {"engine": engine}) for engine in TEMPLATES),
@@ -137,6 +139,13 @@ class Flags(TestCase):
         assert [self.client.get(url).status_code for url in paths] == [302, 404]
         self.client.force_login(self.staff)
         assert [self.client.get(url).status_code for url in paths] == [200, 200]
+
+    def test_cached_view_is_not_served_without_the_flag(self):
+        self.client.force_login(self.staff)
+        assert self.client.get("/offers/").status_code == 200
+        assert "Age" in self.client.get("/offers/").headers  # it came from the cache
+        self.client.logout()
+        assert self.client.get("/offers/").status_code == 404
 
     def test_jinja_has_the_value_for_the_visitor_also_in_a_macro(self):
         assert self.client.get("/jinja2/").text == "old"

@@ -157,7 +157,7 @@ ROLLOUT_WAITS: Final = warning(
         "`manage.py raft_config rollout %(name)s --next`"
     ),
 )
-"""The guard needs the counts of every node, and [evidence](rollouts.md#what-a-step-needs-to-pass)
+"""The guard needs the counts of every node, and [evidence](guard.md#what-a-step-needs-to-pass)
 that the new value does no harm.
 """
 ROLLOUT_SEEMS_HARMFUL: Final = warning(
