@@ -235,7 +235,7 @@ class _Summarizer:
             yield _Clause(_("roll-out continued"))
         elif old and not new and self.is_temporary:
             yield _Clause(_("roll-out interrupted"))
-        elif old and not new and new_text == old.before:
+        elif old and not new and old.is_taken_back_by(new_text):
             yield _Clause(_("roll-out taken back"))
         elif old and not new:
             is_finished = old.is_finished_by(new_text)  # otherwise it may only be interrupted

@@ -30,6 +30,7 @@ SENTENCES: Final = (
     noop("The step before had too few requests to judge, and no sign of harm."),
     noop("Roll-out finished."),
     noop("Taken back: %s"),
+    noop("The new value stays, without a guard, for %(condition)s."),
     # why the guard takes a roll-out back, or makes it wait
     noop(
         "%(failed)s of %(requests)s requests failed with the new value, %(old_failed)s of "

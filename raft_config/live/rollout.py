@@ -9,10 +9,18 @@ from typing import Any, Final
 from django.utils.translation import gettext as _
 
 from ..core.encoding import dump_json
-from ..exceptions import InvalidCommandError, noop
+from ..exceptions import InvalidCommandError, SchemaError, noop
 from ..schema import Conditional
 from ..schema.conditions.conditional import ALL, Condition, parse_condition
-from ..schema.strict_json import is_same_value, parse_typed, with_rollout
+from ..schema.strict_json import (
+    is_same_value,
+    parse_cases,
+    parse_typed,
+    salt_in,
+    typed_text,
+    with_rollout,
+)
+from ..state_machine import has_conditions
 
 MIN_REQUESTS: Final = 100
 
@@ -71,12 +79,47 @@ class Rollout:
         return self.is_at_last_step and has_value
 
     @property
+    def before_without_shares(self) -> str | None:
+        """What the guard restores: `before`, without the shares that give the new value.
+
+        Such a share is usually left over from an earlier roll-out of the same value.
+        """
+        if not (self.before and has_conditions(self.before)):
+            return self.before
+        try:
+            return _without_shares(self.before, self.value)
+        except SchemaError:  # written by a later release, which must not stop a take-back
+            return self.before
+
+    def is_taken_back_by(self, text: str | None) -> bool:
+        """Whether this encoded value is what a person or the guard restores."""
+        return text in (self.before, self.before_without_shares)
+
+    @property
     def step_in_words(self) -> str:
         return _("Step %(number)d of %(count)d: %(condition)s") % {
             "number": self.step + 1,
             "count": len(self.steps),
             "condition": self.steps[self.step].condition,
         }
+
+
+def _without_shares(text: str, value_text: str) -> str:
+    """Remove the shares that give the encoded value `value_text` from the encoded value `text`."""
+    stored_type, base_value, cases = parse_cases(text)
+    _type, unwanted = parse_typed(value_text)
+    kept = []
+    has_later_share = False
+    for condition, value in reversed(cases):
+        if parse_condition(condition).share is None:
+            kept.append((condition, value))
+        elif not is_same_value(value, unwanted):
+            kept.append((condition, value))
+            has_later_share = True
+        elif has_later_share:
+            # Shares add up, so removing this one would move the later one to other visitors.
+            kept.append((condition, base_value))
+    return typed_text(stored_type, base_value, kept[::-1], salt_in(text))
 
 
 def widened(present: Conditional, condition: str, value: Any) -> Conditional:

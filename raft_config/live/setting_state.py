@@ -284,7 +284,7 @@ def before_and_after(change: Record) -> tuple[SettingState, SettingState]:
 def is_take_back(change: Record) -> bool:
     """Whether this history row restored the value that the setting had before its roll-out."""
     before, after = before_and_after(change)
-    return before.rollout is not None and after.value_text == before.rollout.before
+    return before.rollout is not None and before.rollout.is_taken_back_by(after.value_text)
 
 
 def _find_end(

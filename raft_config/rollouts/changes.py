@@ -15,7 +15,7 @@ from ..exceptions import ConflictError, InvalidCommandError, SchemaError, noop
 from ..history.states import current_states
 from ..live.cache import latest
 from ..live.rollout import MIN_REQUESTS, Rollout, Step, finished, widened
-from ..live.setting_state import SettingState
+from ..live.setting_state import SettingState, state_in
 from ..live.tracebacks import hides_secrets
 from ..live.visitors import check_attributes
 from ..models import MAX_COMMENT_CHARACTERS
@@ -24,11 +24,12 @@ from ..schema.codec import validation_error
 from ..schema.conditions.conditional import parse_condition
 from ..schema.strict_json import with_salt
 from ..schema.text import parse_duration
-from ..state_machine import Answer, Command, StrEnum, encode_command, has_conditions
+from ..state_machine import Answer, Command, Origin, StrEnum, encode_command, has_conditions
 from ..writing import delivery, gate
 from ..writing.command_builder import Author, encoded, known_setting
 from ..writing.from_python import Options, PlanOptions, write_from_python
 from ..writing.plan import ChangePlan, Encoded, propose_plan
+from ..writing.rule_warnings import who_keeps_new_value
 from ..writing.stored_change import StoredChange
 from .guard import GuardOutcome
 from .progress import INTERRUPTED, OFF, RolloutStatus, status
@@ -240,7 +241,11 @@ def command_for(current: RolloutStatus, action: str, author: Author) -> Command:
 
     Raises InvalidCommandError, and ValidationError if the new value is no longer valid.
     """
-    return _plan_for(current, action).unapproved_command(author)
+    if action == TAKE_BACK and author.origin == Origin.GUARD:
+        plan = _plan_take_back(current, current.rollout.before_without_shares)
+    else:
+        plan = _plan_for(current, action)
+    return plan.unapproved_command(author)
 
 
 def _under_way(name: str, expected_index: int | None) -> RolloutStatus:
@@ -255,15 +260,9 @@ def _under_way(name: str, expected_index: int | None) -> RolloutStatus:
 def _plan_for(current: RolloutStatus, action: str) -> RolloutChange:
     name = current.name
     rollout = current.rollout
-    plan = RolloutChange({}, expected={name: current.index}, action=action)
     if action == TAKE_BACK:
-        plan = replace(plan, summary=current.progress.verdict or _("Taken back."))
-        # Keep a temporary value running, unless it would keep giving some visitors the new value.
-        nests = current.state == INTERRUPTED and not current.is_within_temporary_value
-        plan = replace(plan, nests=nests)
-        if rollout.before is None:
-            return replace(plan, reset=(name,))
-        return replace(plan, texts={name: rollout.before})
+        return _plan_take_back(current, rollout.before)
+    plan = RolloutChange({}, expected={name: current.index}, action=action)
     if current.state == INTERRUPTED:
         problem = noop(
             "The roll-out of %(name)s goes on when its temporary value has ended. Until then it "
@@ -290,6 +289,23 @@ def _plan_for(current: RolloutStatus, action: str) -> RolloutChange:
         rollout = replace(rollout, deferred_steps=(*rollout.deferred_steps, current.rollout.step))
         summary += " " + _("The step before had too few requests to judge, and no sign of harm.")
     return replace(plan, values=values, rollouts={name: rollout}, summary=summary)
+
+
+def _plan_take_back(current: RolloutStatus, restored_text: str | None) -> RolloutChange:
+    name = current.name
+    reason = current.progress.verdict or _("Taken back.")
+    remaining = who_keeps_new_value(current.rollout, state_in(name, restored_text))
+    plan = RolloutChange(
+        {},
+        expected={name: current.index},
+        action=TAKE_BACK,
+        summary=f"{reason} {remaining}".strip(),
+        # Keep a temporary value running, unless it would keep giving some visitors the new value.
+        nests=current.state == INTERRUPTED and not current.is_within_temporary_value,
+    )
+    if restored_text is None:
+        return replace(plan, reset=(name,))
+    return replace(plan, texts={name: restored_text})
 
 
 def _decode(name: str, text: str) -> Any:

@@ -338,7 +338,7 @@ def _final_state(name: str, change: Record, rollout: Rollout, later: list[Record
     if _has_rollout(current_state(name).lasting, rollout):
         return INTERRUPTED
     # A take-back during a temporary value either ends that value...
-    if later and later[-1].new == rollout.before and find_end_id(change):
+    if later and rollout.is_taken_back_by(later[-1].new) and find_end_id(change):
         return TAKEN_BACK
     # ...or changes only the value that is restored when the temporary value ends.
     for plan in records.plans(names=[name], after_index=change.index):
@@ -350,7 +350,7 @@ def _final_state(name: str, change: Record, rollout: Rollout, later: list[Record
 
 def _replaces_returning_rollout(plan: Plan, name: str, rollout: Rollout) -> bool:
     """Whether `plan` makes a temporary value end in the pre-roll-out value, not the roll-out."""
-    if plan.expires_at or plan.values[name] != rollout.before:
+    if plan.expires_at or not rollout.is_taken_back_by(plan.values[name]):
         return False
     for row in plan.replaced:
         returning = records.under_present_names(row.values).get(name)

@@ -38,7 +38,13 @@ from .consequences import (
     timeline_consequence,
 )
 from .differences import Difference
-from .rule_warnings import item_warnings, order_warnings, redundancy_warnings, rules_matter
+from .rule_warnings import (
+    item_warnings,
+    order_warnings,
+    redundancy_warnings,
+    rules_matter,
+    who_keeps_new_value,
+)
 from .trial import Present, Trial, run_trial
 
 _rollout_requirement: Callable[[Rollout, str], str] = hook("rollout_requirement")
@@ -255,6 +261,8 @@ class _Change:
     def _ends_rollout(self) -> Consequence:
         name = self.wording.name(self.name)
         text = _("This change ends the roll-out of %s, and its guard.") % name
+        if rollout := self.before.lasting.rollout:
+            text = f"{text} {who_keeps_new_value(rollout, self.after)}".strip()
         return Consequence(ConsequenceKind.ROLLOUT_ENDED, self.name, text)
 
     def _describe_steps(self, rollout: Rollout) -> Iterator[Consequence]:

@@ -11,14 +11,18 @@ from typing import Any, Final
 from django.utils.translation import gettext as _
 
 from ..history.timeline_text import Wording
-from ..live.setting_state import SettingState
+from ..live.rollout import Rollout
+from ..live.setting_state import SettingState, state_in
 from ..schema import Conditional, setting_of, shorten
-from ..schema.conditions.localized import audience
+from ..schema.conditions import parse_condition
+from ..schema.conditions.localized import audience, joined
 from ..schema.conditions.named_users import overridden_rules
 from ..schema.conditions.redundancy import redundant_rules
 
 MAX_WARNINGS: Final = 5
 MAX_QUOTED: Final = 60
+MAX_AUDIENCES: Final = 200
+"""How many characters a list of audiences may take in the comment of a change."""
 
 
 def order_warnings(name: str, value: Any, wording: Wording) -> list[str]:
@@ -88,6 +92,27 @@ def item_warnings(state: SettingState, wording: Wording) -> list[str]:
         "items": wording.value(setting, mismatched),
     }
     return [text % facts]
+
+
+def who_keeps_new_value(rollout: Rollout, state: SettingState) -> str:
+    """A sentence on who gets the roll-out's value in the `state` after it; "" if nobody does."""
+    new = state_in(state.name, rollout.value)
+    if state.is_off or state.problem or new.problem:
+        return ""
+    audiences = []
+    for condition, value in state.cases:
+        if repr(value) == repr(new.value):  # compare reprs, because True == 1
+            audiences.append(shorten(audience(parse_condition(condition)), MAX_QUOTED))
+    if repr(state.value) == repr(new.value):
+        if len(audiences) == len(state.cases):
+            return _("Everybody gets the new value, without a guard.")
+        audiences.append(_("visitors who match no rule"))
+    if not audiences:
+        return ""
+    if state.setting and state.setting.is_secret:  # its rules are masked too
+        audiences = [_("some visitors")]
+    text = _("The new value stays, without a guard, for %(condition)s.")
+    return text % {"condition": shorten(joined(audiences), MAX_AUDIENCES)}
 
 
 def rules_matter(value: Any) -> bool:

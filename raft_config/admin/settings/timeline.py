@@ -13,7 +13,7 @@ from django.utils.translation import gettext as _
 
 from ...history.comments import comment_in_words, translate_generated
 from ...live.rollout import Step
-from ...live.setting_state import before_and_after
+from ...live.setting_state import SettingState, before_and_after
 from ...rollouts.guard import GuardOutcome
 from ...rollouts.progress import FINISHED, INTERRUPTED, STATES, TAKEN_BACK, RolloutStatus, status
 from ...schema.conditions import parse_condition
@@ -21,6 +21,7 @@ from ...schema.conditions.localized import phrase
 from ...schema.formatting import duration_in_words
 from ...state_machine import Record
 from ...storage.tallies import Point
+from ...writing.rule_warnings import who_keeps_new_value
 from ..changes import author_of
 from ..forms.rollouts import ActionForm, StartForm
 from ..times import in_words, moment
@@ -67,7 +68,7 @@ def rollout_section(details: SettingDetails) -> dict[str, Any]:
         return context
     return context | {
         "timeline": _timeline(rollout_status),
-        "note": _note(rollout_status),
+        "note": _note(rollout_status, state),
         "state_in_words": STATES[rollout_status.state],
         "chart": Chart.of(rollout_status.progress.points),
         "events": [
@@ -102,11 +103,10 @@ def _timeline(rollout_status: RolloutStatus) -> list[TimelineStep]:
     return [*done, current._replace(stage="current"), *coming]
 
 
-def _note(rollout_status: RolloutStatus) -> VerdictNote:
+def _note(rollout_status: RolloutStatus, state: SettingState) -> VerdictNote:
     verdict = rollout_status.verdict
     if rollout_status.is_over:
-        text = translate_generated(rollout_status.progress.verdict) or str(rollout_status)
-        return VerdictNote("stopped" if rollout_status.state == TAKEN_BACK else "plain", text)
+        return _final_note(rollout_status, state)
     if rollout_status.state == INTERRUPTED:
         text = _("The temporary value has kept this step's rule, so a take-back ends that too.")
         headline = _("The roll-out continues when the temporary value ends.")
@@ -127,6 +127,13 @@ def _note(rollout_status: RolloutStatus) -> VerdictNote:
     if not rollout_status.rollout.has_guard:
         return VerdictNote("plain", _("It has no guard."))
     return _guard_note(rollout_status)
+
+
+def _final_note(rollout_status: RolloutStatus, state: SettingState) -> VerdictNote:
+    headline = translate_generated(rollout_status.progress.verdict) or str(rollout_status)
+    if rollout_status.state == TAKEN_BACK:
+        return VerdictNote("stopped", headline, who_keeps_new_value(rollout_status.rollout, state))
+    return VerdictNote("plain", headline)
 
 
 def _guard_note(rollout_status: RolloutStatus) -> VerdictNote:
