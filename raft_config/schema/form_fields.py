@@ -71,7 +71,7 @@ def kind_of_factory(factory: Factory, default: object) -> str:
     is_empty = default is None or (default == "" and not field.required)
     if is_empty and isinstance(field, forms.TypedChoiceField):
         kind_name: str | None = _kind_of_choices(field)
-    elif default is None:
+    elif default is None or (default == "" and cleaned_if_valid(factory, default) is None):
         kind_name = next(
             (name for field_class, name in _KINDS_OF_FIELDS if isinstance(field, field_class)), None
         )

@@ -88,6 +88,7 @@ CASES = {
         "DateField", DAY, ["31.01.2030"], input_formats=["%d.%m.%Y", "%Y-%m-%d"]
     ),
     "DateField, None": field("DateField", None, ["2030-01-31", ""], required=False),
+    "DateField, empty": field("DateField", "", ["2030-01-31"], required=False),
     "TimeField": field("TimeField", dt.time(8, 30), TIMES),
     "DateTimeField": field(
         "DateTimeField", MOMENT, ["2030-07-01 08:30", "2030-07-01T08:30Z", "2030-07-01", ""]

@@ -53,6 +53,7 @@ EXCEPTIONS = {
         "JSONField, list: ''": ("['a']", "None"),
         "ChoiceField, None: ''": ("''", "None"),
         "TypedChoiceField, optional: ''": ("''", "None"),
+        "DateField, empty: default": ("''", "None"),
         "TypedChoiceField, empty: default": ("''", "None"),
     },
     "A text keeps the spaces around it.": {

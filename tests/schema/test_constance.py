@@ -269,3 +269,30 @@ def test_misspelt_type_gets_the_name_of_a_field_also_beside_fields_for_python_ty
         pytest.raises(ConfigurationError, match="Did you mean 'postcode'"),
     ):
         declared()
+
+
+@pytest.mark.parametrize(
+    ("field", "kind", "default"),
+    [
+        ("DateField", "date", None),
+        ("DateTimeField", "datetime", None),
+        ("SplitDateTimeField", "datetime", None),
+        ("TimeField", "time", None),
+        ("DurationField", "timedelta", None),
+        ("IntegerField", "int", None),
+        ("FloatField", "float", None),
+        ("DecimalField", "decimal", None),
+        ("UUIDField", "uuid", None),
+        ("NullBooleanField", "bool", None),
+        ("JSONField", "json", None),
+        ("CharField", "str", ""),
+        ("Field", "str", ""),
+    ],
+)
+def test_optional_field_may_have_an_empty_string_as_its_default(settings, field, kind, default):
+    settings.RAFT_CONFIG = {
+        "SETTINGS": {"OPTIONAL": ("", "May be empty", "optional")},
+        "FIELDS": {"optional": [f"django.forms.{field}", {"required": False}]},
+    }
+    setting = declared()["OPTIONAL"]
+    assert (setting.kind_name, setting.default) == (kind, default)
