@@ -1,6 +1,7 @@
 """One site with real django-waffle and a Flag model of its own, and then `import_waffle`."""
 
 import importlib
+import shlex
 from itertools import product
 
 import pytest
@@ -276,6 +277,34 @@ def test_flag_for_everybody_names_the_fields_that_are_not_copied(site):
     ]
 
 
+@pytest.mark.parametrize("everyone", [False, True])
+def test_import_prints_the_command_that_restores_overridden_rules(site, flag, everyone):
+    flag.users.add(User.objects.create(username="o'hara"))
+    flag.groups.add(Group.objects.create(name="Beta, all"))
+    site.Flag.objects.update(everyone=everyone, percent=10)
+
+    note = run("import_waffle", "--json", *TENANTS).json["notes"][0]
+
+    assert note.startswith("PLAN: its users and other rules are not copied")
+    assert config.context(user=User.objects.get()).PLAN is everyone
+    command = shlex.split(note.partition("manage.py raft_config ")[2])
+    assert run(*command).code == 0
+    site.Flag.objects.update(everyone=None)
+    assert run("import_waffle", "--overwrite", *TENANTS).lines[-1] == "Nothing to copy"
+
+
+def test_rules_of_a_paused_flag_can_be_stored_until_it_is_resumed(site):
+    ada = User.objects.create(username="ada")
+    site.Flag.objects.create(name="plan", everyone=False).users.add(ada)
+    command = shlex.split(notes()[0].partition("manage.py raft_config ")[2])
+
+    run("switch-off", "PLAN")
+    run(*command)
+    assert config.context(user=ada).PLAN is False
+    run("resume", "PLAN")
+    assert config.context(user=ada).PLAN is True
+
+
 def test_retry_of_an_import_says_what_the_first_attempt_has_copied(site):
     apps.get_model("waffle.Switch").objects.create(name="FOR_ALL", active=True)
     first, again = (run("import_waffle", "--request-id", "one") for _ in range(2))
@@ -326,6 +355,22 @@ def pasted(settings, lines):
     exec("\n".join(lines), module)  # noqa: S102 - as the project's settings would
     declared = module["RAFT_CONFIG"]["SETTINGS"]
     return {name: declared[name][0] for name in declared.keys() - settings.RAFT_CONFIG["SETTINGS"]}
+
+
+def test_printed_default_is_true_for_what_is_on_for_everybody(site, settings):
+    for name, is_on in (("on", True), ("off", False)):
+        site.Flag.objects.create(name=f"flag-{name}", everyone=is_on)
+        apps.get_model("waffle.Switch").objects.create(name=f"switch-{name}", active=is_on)
+    for percent in (0, 50, 100):
+        apps.get_model("waffle.Sample").objects.create(name=f"sample-{percent}", percent=percent)
+    site.Flag.objects.create(name="for-staff", staff=True)
+
+    _title, *lines = run("import_waffle", "--dry-run").lines
+
+    assert pasted(settings, lines) == {
+        **dict.fromkeys(["FLAG_ON", "SWITCH_ON", "SAMPLE_100"], True),
+        **dict.fromkeys(["FLAG_OFF", "SWITCH_OFF", "SAMPLE_0", "SAMPLE_50", "FOR_STAFF"], False),
+    }
 
 
 @pytest.mark.usefixtures("code")

@@ -12,6 +12,7 @@ Each visitor keeps the answer where a condition can express it. All other cases 
 from __future__ import annotations
 
 import re
+import shlex
 from argparse import ArgumentParser, Namespace
 from collections.abc import Container, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
@@ -120,7 +121,9 @@ def _flags_without_row(uses: Sequence[FlagUse], stored: Container[str]) -> dict[
 
 
 def _declaration_of_row(name: str, stored: models.Model) -> str:
-    return f'"{name}": (False, {getattr(stored, "note", "")!r}),'
+    """Return the declaration. Its default is True if waffle has it on for everybody."""
+    default = _convert_row(stored, relations=()) is True
+    return f'"{name}": ({default}, {getattr(stored, "note", "")!r}),'
 
 
 def _declaration_of_use(use: FlagUse) -> str:
@@ -136,7 +139,10 @@ def _declaration_of_use(use: FlagUse) -> str:
 
 
 def _snippet(declarations: Sequence[str]) -> list[str]:
-    lines = [f"        {declaration}" for declaration in declarations]
+    advice = _(
+        "A process that cannot load the stored values uses these defaults. Check that each is safe."
+    )
+    lines = [f"        {line}" for line in (f"# {advice}", *declarations)]
     return declarations_to_paste({"SETTINGS": "\n".join(["{", *lines, "    }"])})
 
 
@@ -203,14 +209,20 @@ def _convert_row(stored: Any, relations: Sequence[Relation]) -> Any:
                 "or --relation %(field)s= to leave it out"
             )
             return SchemaError(problem, field=field.name)
-    when = dict.fromkeys(_conditions(stored, relations), True)
-    if stored.percent:
+    when = _rules(stored, relations)
+    return Conditional(False, when) if when else False  # noqa: FBT003 - the value
+
+
+def _rules(flag: Any, relations: Sequence[Relation]) -> dict[str, bool]:
+    """Return the conditions, with their values, that apply while "Everyone" is not set."""
+    when = dict.fromkeys(_conditions(flag, relations), True)
+    if flag.percent:
         if _has_usual_cookie():  # keep the random result that waffle stored in each browser
             for is_on in (True, False):
-                clause = Clause(WAFFLE_COOKIE, "is", (f"{stored.name}={is_on}",))
+                clause = Clause(WAFFLE_COOKIE, "is", (f"{flag.name}={is_on}",))
                 when[str(clause)] = is_on
-        when[_share(stored)] = True
-    return Conditional(False, when) if when else False  # noqa: FBT003 - the value
+        when[_share(flag)] = True
+    return when
 
 
 def _share(stored: Any) -> str:
@@ -324,25 +336,12 @@ def _notes(name: str, stored: Any, relations: Sequence[Relation]) -> Iterator[st
     """Notes on the cases in which a visitor may get a different answer than from waffle."""
     if name not in {stored.name, stored.name.upper().replace("-", "_")}:
         yield _("in waffle its name is %s") % stored.name
-    if hasattr(stored, "everyone") and stored.everyone is None:
-        for lookup, attribute in (*_usual_relations(stored, relations), *relations):
-            if attribute and any(value in (None, "") for value in _related_values(stored, lookup)):
-                yield _("rows whose %s is empty are not copied, and lose the flag") % lookup
-        if stored.testing:
-            yield _("the testing mode is not copied; for one visitor, add a condition on the user")
-        _matching, unmatched = _languages(stored)
-        if unmatched:
-            text = _(
-                "these languages are not copied, because LocaleMiddleware never chooses them: %s"
-            )
-            yield text % ", ".join(unmatched)
-        if stored.percent and _has_usual_cookie():
-            yield _(
-                "a visitor keeps waffle's answer until its cookie expires; then the share decides"
-            )
-        elif stored.percent:
-            yield _("the share has other visitors than in waffle, because WAFFLE_COOKIE is set")
-    elif not hasattr(stored, "everyone") and 0 < getattr(stored, "percent", 0) < ALL:
+    if hasattr(stored, "everyone"):  # a flag
+        if stored.everyone is None:
+            yield from _notes_on_rules(stored, relations)
+        else:
+            yield from _notes_on_overridden_rules(name, stored, relations)
+    elif 0 < getattr(stored, "percent", 0) < ALL:
         yield _(
             "waffle decides again at each call; here a visitor keeps the answer, and without a "
             "request or a named user, as in a task, it is off"
@@ -350,6 +349,42 @@ def _notes(name: str, stored: Any, relations: Sequence[Relation]) -> Iterator[st
     own = sorted(field.name for field in _own_fields(stored, relations))
     if own:
         yield _("these fields are the project's own, and are not copied: %s") % ", ".join(own)
+
+
+def _notes_on_rules(flag: Any, relations: Sequence[Relation]) -> Iterator[str]:
+    for lookup, attribute in (*_usual_relations(flag, relations), *relations):
+        if attribute and any(value in (None, "") for value in _related_values(flag, lookup)):
+            yield _("rows whose %s is empty are not copied, and lose the flag") % lookup
+    if flag.testing:
+        yield _("the testing mode is not copied; for one visitor, add a condition on the user")
+    _matching, unmatched = _languages(flag)
+    if unmatched:
+        text = _("these languages are not copied, because LocaleMiddleware never chooses them: %s")
+        yield text % ", ".join(unmatched)
+    if flag.percent and _has_usual_cookie():
+        yield _("a visitor keeps waffle's answer until its cookie expires; then the share decides")
+    elif flag.percent:
+        yield _("the share has other visitors than in waffle, because WAFFLE_COOKIE is set")
+
+
+def _notes_on_overridden_rules(
+    name: str, flag: Any, relations: Sequence[Relation]
+) -> Iterator[str]:
+    """Show how to restore the rules that waffle keeps, but ignores, while "Everyone" is set.
+
+    Importing the flag as switched off would keep them, but then setting it to true would not work.
+    """
+    rules = _rules(flag, relations)
+    if rules.keys() <= {"superuser"}:  # waffle gives this rule to every new flag
+        return
+    command = ["manage.py", "raft_config", "set", name, "off"]
+    for condition, is_on in rules.items():
+        command += ["--when", condition, "on" if is_on else "off"]
+    text = _(
+        "its users and other rules are not copied, because “Everyone” overrides them in waffle. "
+        "To use them again, run: %s"
+    )
+    yield text % shlex.join(command)
 
 
 _KNOWN_FIELDS = frozenset(
