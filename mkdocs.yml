@@ -53,6 +53,8 @@ nav:
       - health.md
       - recipes.md
       - constance.md
+      - waffle.md
+      - removing.md
   - A cluster:
       - demo.md
       - cluster.md

@@ -1,4 +1,4 @@
-"""Every session of docs/cli.md and docs/constance.md runs as it stands."""
+"""Every session of docs/cli.md runs as it stands."""
 
 from __future__ import annotations
 
@@ -79,20 +79,6 @@ def require_same(command, expected, printed):
     )
 
 
-@pytest.mark.long
-def test_every_session_of_the_migration_page_prints_what_the_page_says(project):
-    found = list(sessions("constance.md"))
-    bare, declared = found[:1], found[1:]
-    used = 'from constance import config; config.SITE_NAME, config.MAX_ITEMS = "Corner shop", 30'
-    endings = [
-        *project(["migrate", "--verbosity=0"], ["!", used], *words_of(bare), declared=False)[2:],
-        *project(*words_of(declared)),
-    ]
-    assert len(endings) == len(found) == 2
-    for (command, expected), ended in zip(found, endings, strict=True):
-        require_same(command, expected, ended.out)
-
-
 @pytest.mark.slow
 @pytest.mark.parametrize("page", ["conditions.md", "openfeature.md", "rollouts.md"])
 def test_page_on_conditions_runs_from_top_to_bottom(settings, stdin, page):
@@ -112,7 +98,3 @@ def test_page_on_conditions_runs_from_top_to_bottom(settings, stdin, page):
         for example in text.split("$ ")[1:]:
             command, _, expected = example.partition("\n")
             require_same(command, expected, Shell(stdin)(command))
-
-
-def words_of(found):
-    return [shlex.split(command)[1:] for command, _ in found]

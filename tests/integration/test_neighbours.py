@@ -1,4 +1,4 @@
-"""Beside other packages, each of them the real one, and after the app is removed."""
+"""Beside other packages, each of them the real one."""
 
 import os
 import signal
@@ -222,28 +222,3 @@ def test_hooks_of_the_project_stay_under_uwsgi_and_a_worker_gets_changes(project
             assert session.get(url, timeout=PATIENCE_SECONDS).text == "[1] True True 20"
             project.run("django", "raft_config", "set", "MAX_ITEMS=30")
             assert session.get(url, timeout=PATIENCE_SECONDS).text == "[1] True True 30"
-
-
-# -- removing the app
-
-PRINT_WHAT_IS_LEFT = """
-from django.contrib.auth.models import ContentType, Permission
-from django.db import connection
-print(
-    sum("raft" in table for table in connection.introspection.table_names()),
-    ContentType.objects.filter(app_label="raft_config").count(),
-    Permission.objects.exclude(content_type__app_label__in=["auth", "contenttypes"]).count(),
-)
-"""
-
-
-def test_steps_of_the_manual_leave_nothing_of_the_app_in_the_database(project):
-    steps = (ROOT / "docs/side-effects.md").read_text().partition("## Removing the app")[2]
-    _list, migrate, clean = [part.split("`")[0].split() for part in steps.split("`manage.py ")[1:]]
-    project.run("django", "migrate")
-    project.run("django", "raft_config", "set", "MAX_ITEMS=30")
-    assert "0" not in shell(project, PRINT_WHAT_IS_LEFT).split()
-    project.run("django", *migrate)
-    project.configure("INSTALLED_APPS.remove('raft_config')")
-    project.run("django", *clean, "--no-input")
-    assert shell(project, PRINT_WHAT_IS_LEFT) == "0 0 0\n"

@@ -60,7 +60,7 @@ RUN_BY_THEIR_OWN_TEST = {
     "docs/celery.md": ("installed/test_deployment.py", 5),
     "docs/cli.md": ("cli/test_pages.py", 4),
     "docs/conditions.md": ("cli/test_pages.py", 6),
-    "docs/constance.md": ("cli/test_pages.py", 2),
+    "docs/constance.md": ("cli/test_moving.py", 3),
     "docs/deployment.md": ("installed/test_deployment.py", 6),
     "docs/etcd.md": ("etcd/test_page.py", 3),
     "docs/flagged-views.md": ("integration/test_recipes.py", 2),
@@ -70,10 +70,12 @@ RUN_BY_THEIR_OWN_TEST = {
     "docs/operations.md": ("cluster/test_page.py", 8),
     "docs/quickstart.md": ("installed/test_quickstart.py", 5),
     "docs/recipes.md": ("integration/test_recipes.py", 23),
+    "docs/removing.md": ("cli/test_moving.py", 6),
     "docs/rollouts.md": ("cli/test_pages.py", 4),
     "docs/testing.md": ("integration/test_project_tests.py", 3),
     "docs/three-servers.md": ("installed/test_three_servers.py", 19),
     "docs/webhooks.md": ("notify/test_page.py", 2),
+    "docs/waffle.md": ("cli/test_moving.py", 11),
 }
 """How many each of them has. If you add one, make sure that it is run."""
 
