@@ -1,7 +1,7 @@
 """Using flags in code: views that require a flag, and a flag's lists of tenants or users.
 
 A flag is a setting that is true or false. Here it may also be spelled as in django-waffle:
-"new-checkout" is NEW_CHECKOUT. A choice, or an undeclared name, raises ConfigurationError.
+"new-checkout" is NEW_CHECKOUT. An undeclared name raises ConfigurationError.
 """
 
 from __future__ import annotations
@@ -10,6 +10,7 @@ import inspect
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext, suppress
 from dataclasses import dataclass
+from enum import Enum
 from functools import partial, wraps
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, TypeVar, cast, get_type_hints
@@ -26,7 +27,7 @@ from .live import config
 from .live.private_pages import PrivatePage
 from .live.visitors import served_visitor, visiting, visitor_of
 from .schema import declared
-from .schema.flag_names import declared_name, readable_name
+from .schema.flag_names import declared_name
 from .schema.flag_names import setting_name as setting_name  # noqa: PLC0414 - programs import it
 from .schema.text import parse_boolean
 
@@ -47,14 +48,14 @@ ViewFunction = TypeVar("ViewFunction", bound=Callable[..., Any])
 def flag_is_active(request: HttpRequest | None, flag: str) -> bool:
     """Whether the flag is on for the visitor of this request; with "!NAME", whether it is off.
 
-    None means the current visitor. A choice is refused.
+    None means the current visitor. A setting of another type is off if it is empty, or says "off".
     """
     is_request = request is None or hasattr(request, "META") or hasattr(request, "user")
     if not (is_request and isinstance(flag, str)):
         raise TypeError(
             'Write flag_is_active(request, "NAME"), or config.context(user=user).NAME for a user.'
         )
-    name = readable_name(flag.removeprefix("!"))
+    name = declared_name(flag.removeprefix("!"))
     visitor = None if request is None else visitor_of(request)
     if visitor is None or visitor is served_visitor():
         value = config[name]
@@ -68,9 +69,10 @@ def flag_is_active(request: HttpRequest | None, flag: str) -> bool:
 
 def _is_on(value: object) -> bool:
     """Python's truth value, except that a string such as "off" or "false" is off."""
-    if isinstance(value, str):
+    plain = value.value if isinstance(value, Enum) else value
+    if isinstance(plain, str):
         with suppress(ValueError):
-            return parse_boolean(value)
+            return parse_boolean(plain)
     return bool(value)
 
 

@@ -188,7 +188,7 @@ def check_admin_site(_config: RaftConfig) -> Iterator[CheckMessage]:
 def check_flags_in_code(_config: RaftConfig) -> Iterator[CheckMessage]:
     """Whether each flag that the project's files name can be read.
 
-    W061: the page that reads it would fail.
+    W061: the page that reads it would fail; or it is a choice, which may always count as on.
     I062: its flags were not checked.
     """
     from . import project_files, project_names  # noqa: PLC0415 - only `check --deploy` needs them
@@ -197,7 +197,9 @@ def check_flags_in_code(_config: RaftConfig) -> Iterator[CheckMessage]:
         return
     files = project_files.ProjectFiles(project_files.project_folders())
     for file in files.read(*project_names.FLAG_WORDS):
-        for use, problem in project_names.wrong_names_in(file):
+        problems = project_names.wrong_names_in(file)
+        problems += project_names.choices_read_as_flags(file)
+        for use, problem in problems:
             yield Warning(problem, obj=use.place, id="raft_config.W061")
     for path in files.unreadable:
         text = "This cannot be read, so it was not searched for flags."

@@ -18,7 +18,7 @@ from ..conf import close_match
 from ..exceptions import ConfigurationError
 from ..schema import declared, present_names
 from ..schema.declarative import attributes, registry
-from ..schema.flag_names import declared_name, readable_name, setting_name
+from ..schema.flag_names import declared_name, is_choice, setting_name
 from .project_files import SourceFile
 
 OURS: Final = "raft_config"
@@ -121,11 +121,23 @@ def _wrong_flags(file: SourceFile) -> Iterator[tuple[FlagUse, str]]:
     for use in flags_read_in(file):
         if use.app == WAFFLE or (use.app == PROJECT and has_waffle):
             continue
-        find_name = declared_name if use.app == PROJECT else readable_name
         try:
-            find_name(use.flag.removeprefix("!"))
+            declared_name(use.flag.removeprefix("!"))
         except ConfigurationError as error:
             yield use, str(error)
+
+
+def choices_read_as_flags(file: SourceFile) -> Iterator[tuple[FlagUse, str]]:
+    """Yield (use, warning) for each choice that is read as a flag. Such a use does not raise."""
+    for use in flags_read_in(file):
+        setting = declared().get(use.name)
+        if use.app == OURS and setting is not None and is_choice(setting):
+            warning = (
+                f'The flag "{use.flag}" is a choice, so it is on unless its value is empty or '
+                f'"off". Compare config.{use.name} with one of its values, or declare a separate '
+                "Setting(False)."
+            )
+            yield use, warning
 
 
 def flags_read_in(file: SourceFile) -> list[FlagUse]:

@@ -1,4 +1,4 @@
-"""Maps a flag's name to its setting, and checks that the setting can serve as a flag."""
+"""Maps a flag's name to its setting, and recognises settings that make doubtful flags."""
 
 from __future__ import annotations
 
@@ -32,19 +32,8 @@ def declared_name(flag: str) -> str:
     return name
 
 
-def readable_name(flag: str) -> str:
-    """Like `declared_name`, but also rejects a choice, because none of its values means "on"."""
-    name = declared_name(flag)
-    if _is_choice(declared()[name]):
-        problem = (
-            f"is a choice, not true or false: compare config.{name} with one of its values, or "
-            "declare a separate Setting(False)."
-        )
-        raise ConfigurationError(f'The flag "{flag}"', problem)
-    return name
-
-
-def _is_choice(setting: Setting[Any]) -> bool:
+def is_choice(setting: Setting[Any]) -> bool:
+    """Whether the value is one of several choices, which may all count as "on" in a flag."""
     if setting.kind.stored in {"bool", "json"}:  # a list of choices is off while it is empty
         return False
     if is_factory(setting.type):

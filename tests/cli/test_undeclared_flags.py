@@ -2,9 +2,11 @@
 
 import os
 import socket
+from enum import Enum
 from pathlib import Path
 
 import pytest
+from django import forms
 from django.core.checks import run_checks
 from django.test import modify_settings
 
@@ -89,10 +91,36 @@ def test_other_keyword_argument_is_not_taken_for_the_name_of_the_flag():
     assert reported() == ["views.py:2"]
 
 
-def test_choice_that_is_read_as_a_flag_is_reported():
-    Path("views.py").write_text(IMPORTS + "flag_required('stage')")
-    assert reported() == ["views.py:2"]
-    assert "is a choice" in deployment_messages()[0].msg
+@pytest.mark.parametrize(
+    "setting",
+    [
+        Setting(1, choices=[(1, "Nobody"), (2, "Everybody")]),
+        Setting(Enum("Stage", {"CLOSED": "closed"}).CLOSED),
+        Setting("closed", type=lambda: forms.ChoiceField(choices=[("closed", "Closed")])),
+    ],
+)
+def test_choice_that_is_read_as_a_flag_gets_a_warning_but_does_not_fail_unused(settings, setting):
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"STAGE": setting}}
+    Path("views.py").write_text(IMPORTS + "flag_required('!stage')\nown_flag_is_active('stage')")
+    (warning,) = deployment_messages()
+    assert warning.obj == "views.py:2"
+    assert "is a choice" in warning.msg
+    assert run("unused").code == 0
+
+
+@pytest.mark.parametrize(
+    "setting",
+    [
+        Setting("Hello"),
+        Setting("Hello", type=forms.CharField),
+        Setting(True, choices=[(True, "Open"), (False, "Closed")]),
+        Setting(["a"], choices=[("a", "A")]),
+    ],
+)
+def test_other_setting_that_is_read_as_a_flag_gets_no_warning(settings, setting):
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"BANNER": setting}}
+    Path("views.py").write_text(IMPORTS + "flag_required('banner')")
+    assert reported() == []
 
 
 def test_computed_names_comments_tests_and_flags_of_other_apps_are_not_reported():

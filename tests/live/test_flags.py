@@ -8,7 +8,6 @@ from types import SimpleNamespace
 
 import pytest
 from asgiref.sync import async_to_sync, iscoroutinefunction
-from django import forms
 from django.contrib.auth.models import AnonymousUser, User
 from django.core.exceptions import ValidationError
 from django.db import connections
@@ -204,22 +203,6 @@ class Stage(Enum):
 
 
 @pytest.mark.parametrize(
-    "setting",
-    [
-        Setting("off", choices=[("off", "Off"), ("beta", "Beta")]),
-        Setting(1, choices=[(1, "Nobody"), (2, "Everybody")]),
-        Setting(Stage.OFF),
-        Setting("closed", type=lambda: forms.ChoiceField(choices=[("closed", "Closed")])),
-    ],
-)
-def test_choice_is_refused_as_a_flag(settings, setting):
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"STAGE": setting}}
-    for flag in ("stage", "!stage"):
-        with pytest.raises(ConfigurationError, match=r"is a choice.*compare config\.STAGE"):
-            flag_required(flag)(page)(request_of())
-
-
-@pytest.mark.parametrize(
     ("setting", "is_on"),
     [
         (Setting("off"), False),
@@ -227,6 +210,11 @@ def test_choice_is_refused_as_a_flag(settings, setting):
         (Setting(""), False),
         (Setting("Hello"), True),
         (Setting(0), False),
+        (Setting("", choices=[("", "No banner"), ("winter", "Winter")]), False),
+        (Setting("winter", choices=[("", "No banner"), ("winter", "Winter")]), True),
+        (Setting("off", choices=[("off", "Off"), ("beta", "Beta")]), False),
+        (Setting(Stage.OFF), False),
+        (Setting(Stage.BETA), True),
         (Setting(True, choices=[(True, "Open"), (False, "Closed")]), True),
         (Setting(["a"], choices=[("a", "A")]), True),
     ],
