@@ -107,6 +107,8 @@ _NEEDS_QUOTES: Final = rf"\A\Z|\A[\s{_QUOTES}{_INVISIBLE}]|[\s{_INVISIBLE}]\Z|[{
 _NOT_ONLY_TEXT: Final = r"-?(0|[1-9][0-9]*)(\.[0-9]+)?|true|false|null"
 _WITH_THOUSANDS: Final = r"[+-]?\d{1,3}(,\d{2,3})*,\d{3}(\.\d+)?"
 _WITH_DECIMAL_COMMA: Final = r"[+-]?(\d+|\d{1,3}(\.\d{3})+),\d+"
+_SEPARATING_COMMA: Final = r",[^;\r\n]*,|, +\S"
+_ROUND_THOUSANDS: Final = r"\d,000\b"
 _BETWEEN_DURATIONS: Final = r"(?<=[^\W\d])\s+(?=[\d.,]+\s*[^\W\d])"
 # Also matches malformed JSON, which must not be split into items. `[draft]` and `[2024] Report` are
 # ordinary items.
@@ -248,10 +250,13 @@ class Items:
             return []
         clean = self._cleaner(zone)
         items: list[Any] = []
-        require_room_for_items(_count_matches(r"\S.*", text))
+        line_count = _count_matches(r"\S.*", text)
+        require_room_for_items(line_count)
+        is_column = line_count > 1 and not re.search(_SEPARATING_COMMA, text)
         for number, line in enumerate(re.split(r"\r\n?|\n", text), 1):
             try:
-                cells = self._cells(line.strip().strip(_INVISIBLE).strip(), len(items))
+                stripped = line.strip().strip(_INVISIBLE).strip()
+                cells = self._cells(stripped, len(items), is_column=is_column)
                 items += [self._parse_cell(cell, clean) for cell in cells]
             except ValidationError as error:  # noqa: PERF203 - the first one ends the loop
                 raise at_line(number, error) from error
@@ -272,8 +277,11 @@ class Items:
             problem = " ".join(error.messages)
             raise ValidationError(f"{quoted_cell}: {problem}") from error
 
-    def _cells(self, line: str, count: int) -> list[str]:
-        """Split a line into items and unquote them. `count` is the number of items so far."""
+    def _cells(self, line: str, count: int, *, is_column: bool) -> list[str]:
+        """Split a line into items and unquote them. `count` is the number of items so far.
+
+        In a column, `7,19` is one number. Anywhere else, it could also be two.
+        """
         if not re.search(_HAS_MARKS, line):
             return self._unquoted(line, line) if line else []
         item_end = rf"[^{_SEPARATORS}\s]\s?[{_SEPARATORS}]"
@@ -284,6 +292,8 @@ class Items:
         if self.kind == "timedelta":  # without a unit, `30,60` is more often two durations
             self._require_clear_commas(line)
         if self._is_one_value(line):
+            if not is_column:
+                self._require_clear_commas(line)
             return [line]
         if self._may_be_one_duration(line):
             parts = [part.strip() for part in line.split(",")]
@@ -364,7 +374,14 @@ class Items:
             raise _two_meanings(text, text.replace(".", "").replace(",", "."), several)
 
     def with_commas_as_separators(self, text: str) -> str:
-        """Rewrite an environment variable for `parse`: each unquoted comma separates items."""
+        """Rewrite an environment variable for `parse`: each unquoted comma separates items.
+
+        `2,50; 3,75` and `1,000` were not written that way, so they are read like any other input.
+        """
+        if self.kind in _PARSERS_WITH_COMMAS and ";" in text:
+            return text
+        if self.kind in NUMBERS and re.search(_ROUND_THOUSANDS, text):
+            return text
         if self.kind in _FREE_TEXT or self.kind == "url":
             separator = "\n"
         elif self.kind == "timedelta":

@@ -115,6 +115,8 @@ def test_each_simple_type_is_checked_in_every_form(item_type, text, item, wrong)
         ),
         (str, '"C:\\new, old"\n{name}', ["C:\\new, old", "{name}"]),
         (dt.timedelta, '"1h 5m"\n1h5m', [dt.timedelta(minutes=65)] * 2),
+        (float, "7,19\r\n2,5", [7.19, 2.5]),
+        (float, '"7,19"', [7.19]),
         (Decimal, "2,50\n3,75; 4", [Decimal("2.50"), Decimal("3.75"), Decimal(4)]),
         (Stars, "GREAT, poor", [Stars.FIVE, Stars.ONE]),
         ("url", "https://a.example, https://b.example", ["https://a.example", "https://b.example"]),
@@ -144,6 +146,10 @@ def test_what_people_type_gives_the_items(item_type, typed, items):
         (int, f"[1, -{2**63}, 2]", "Enter JSON"),
         (int, '{"a": 1}', "The value must be a JSON list."),
         (Decimal, "5,90, 6", "Line 1: “5,90” has two meanings. Write 5.90 or 5, 90."),
+        (Decimal, "7,19", "Line 1: “7,19” has two meanings. Write 7.19 or 7, 19."),
+        (float, "\n7,19\r\n", "Line 2: “7,19” has two meanings."),
+        (Decimal, "0,7,16\n19,21", "Line 2: “19,21” has two meanings."),
+        (Decimal, "7,19\n20, 21", "Line 1: “7,19” has two meanings."),
         (Decimal, "1,500", "Line 1: “1,500” has two meanings. Write 1500 or 1, 500."),
         (float, "1.500,5", "Line 1: “1.500,5” has two meanings. Write 1500.5 or"),
         (str, "3000, 3011", "Line 1: A comma or a semicolon"),
@@ -478,3 +484,32 @@ def test_list_of_dates_that_contains_itself_is_refused():
     endless.append(endless)
     with pytest.raises(SchemaError, match="nested more than"):
         Setting([EVE]).encode(endless)
+
+
+@pytest.mark.parametrize(
+    ("name", "content"),
+    [
+        ("a.csv", 'A,"7,19"'),
+        ("a.yaml", "A: 7,19"),
+        ("a.json", '{"A": "7,19"}'),
+        (".env", "A=1,000"),
+        (".env", "A=500, 1,000, 2,500"),
+    ],
+)
+def test_numbers_with_two_meanings_are_refused_in_a_file(name, content):
+    assert "two meanings" in problem_of(imported, list_of(Decimal), content, name)
+
+
+@pytest.mark.parametrize(
+    ("item_type", "text", "items"),
+    [
+        (float, "7,19", [7, 19]),
+        (float, "2,50; 3,75", [2.5, 3.75]),
+        (int, "80,443;8080", [80, 443, 8080]),
+        (str, "1,000", ["1", "000"]),
+    ],
+)
+def test_commas_in_a_variable_separate_items_except_in_fractions_between_semicolons(
+    item_type, text, items
+):
+    assert imported(list_of(item_type), f"A={text}", ".env") == items
