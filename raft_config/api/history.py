@@ -12,7 +12,6 @@ from rest_framework.response import Response
 from .. import history, permissions
 from ..history.paging import newest_page
 from ..live.cache import latest
-from ..writing.delivery import catch_up_to_plan
 from ..writing.differences import Difference
 from ..writing.plan import ChangePlan
 from ..writing.reverts import plan_restore
@@ -75,8 +74,9 @@ class RevertOrRestoreView(WritingView):
         raise NotImplementedError
 
     def preview_or_submit(self) -> Response:
-        catch_up_to_plan(self.author.request_id)
-        if not self.body.get("dry_run"):
+        is_dry_run = self.body.get("dry_run", False)
+        self.catch_up(is_dry_run=is_dry_run)
+        if not is_dry_run:
             return self.submit(self._allowed_plan)
         plan = self.plan()
         user = self.request.user

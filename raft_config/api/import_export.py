@@ -12,7 +12,6 @@ from rest_framework.response import Response
 from ..exchange import import_export
 from ..exchange.omissions import Omission
 from ..live.cache import latest
-from ..writing.delivery import catch_up_to_plan
 from . import answers, inputs, parsing
 from .base import SettingsView, uncached
 from .openapi import conditional_read, operation
@@ -62,13 +61,14 @@ class ImportView(WritingView):
     def post(self, request: Request) -> Response:
         """Set what the file says as one entry; with `prune`, reset what is set and not in it."""
         prune = self.query.get("prune", False)
-        catch_up_to_plan(self.author.request_id)
+        is_dry_run = self.query.get("dry_run", False)
+        self.catch_up(is_dry_run=is_dry_run)
         plan = import_export.plan_import_here(
             parsing.parse_body(request), prune=prune, user=request.user
         )
         self.require_changeable(plan.forbidden)
         skipped = {"unknown": list(plan.unknown), "from_environment": plan.from_environment}
-        if self.query.get("dry_run", False):
+        if is_dry_run:
             return self.preview(plan, unchanged=plan.unchanged, **skipped)
         outcome = self.write(lambda: None if plan.is_empty else plan)
         if not outcome.index:

@@ -32,7 +32,9 @@ from ..schema.text import is_doubtful_duration
 from ..state_machine import Origin
 from ..writing import gate
 from ..writing.command_builder import Author
-from ..writing.delivery import recording_writes
+from ..writing.consequences import Consequence
+from ..writing.delivery import catch_up_to_plan, recording_writes
+from ..writing.dry_runs import catch_up_or_warn
 from ..writing.outcomes import Outcome, write
 from ..writing.plan import ChangePlan
 from ..writing.schedule_changes import Cancellation
@@ -49,6 +51,8 @@ Warnings = Mapping[str, Sequence[str]]
 
 
 class WritingView(SettingsView):
+    _dry_run_warnings: Sequence[Consequence] = ()
+
     def dispatch(self, request: HttpRequest, *args: Any, **kwargs: Any) -> Any:
         with ExitStack() as self._until_answered, recording_writes() as self._writes:
             return super().dispatch(request, *args, **kwargs)
@@ -157,9 +161,17 @@ class WritingView(SettingsView):
             self.require_all_changeable(outcome.names)
         return outcome
 
+    def catch_up(self, *, is_dry_run: bool) -> None:
+        """Apply the latest changes. Call this before reading the values that a plan depends on."""
+        if is_dry_run:
+            self._dry_run_warnings = catch_up_or_warn()
+        else:
+            catch_up_to_plan(self.author.request_id)
+
     def preview(self, plan: ChangePlan | Cancellation, **extra: Any) -> Response:
         """Answer a dry run."""
         effects = plan.dry_run(self.request.user)
+        effects.consequences.extend(self._dry_run_warnings)
         changes = answers.ChangedSerializer(sorted(effects.differences), many=True).data
         return Response({"dry_run": True, "changes": changes, **extra, **effects.as_data()})
 

@@ -42,7 +42,7 @@ from ..schema.strict_json import salt_in, sorted_keys, without_rollout
 from ..storage import stored_settings
 from ..storage.rebuild import ProgressListener, ignore_progress
 from ..writing.command_builder import check_together
-from ..writing.delivery import catch_up_to_plan
+from ..writing.dry_runs import catch_up_or_warn
 from ..writing.files import with_contents
 from ..writing.plan import ChangePlan
 from .file_formats import decode_text, from_text, read_settings
@@ -156,10 +156,22 @@ def plan_import(
     set here and not in the file; secrets only if the file has secrets. With a `user`, the plan has
     only what they may change, and a setting that they may not see is unknown. `on_progress` is
     called with the number of values checked so far, and the total. `heard` is its former name.
-    In a cluster, it first waits for the latest values, and raises as a linearizable read does.
+
+    In a cluster, it first waits for the latest values. Without a majority, it logs a warning and
+    uses this node's values; `propose` then raises ConflictError if they were old.
     """
-    catch_up_to_plan()
-    return plan_import_here(data, prune=prune, user=user, on_progress=heard or on_progress)
+    warnings = catch_up_or_warn()
+    compared = latest()
+    plan = plan_import_here(data, prune=prune, user=user, on_progress=heard or on_progress)
+    if not warnings:
+        return plan
+    logger.warning("%s", warnings[0].text)
+    # The plan leaves out what seems to need no change, so it must expect those values too.
+    names = set(plan.unchanged)
+    if prune:
+        names.update(declared() if user is None else permissions.changeable(user))
+    indexes = {name: compared.index_of(name) for name in names}
+    return replace(plan, expected={**indexes, **plan.expected})
 
 
 @hides_secrets

@@ -48,6 +48,8 @@ class ConsequenceKind(StrEnum):
     """A restore leaves a later change in the schedule; or the same change is scheduled twice."""
     NEEDS_APPROVAL = "needs_approval"
     """Only in a dry run: the change would become a request."""
+    NOT_CURRENT = "not_current"
+    """Only in a dry run: it is based on this node's values, which may be old."""
     HIDDEN = "hidden"
     """Visitors do not get a value, because the setting is switched off."""
     END_DROPPED = "end_dropped"

@@ -2,6 +2,7 @@
 
 import json
 import threading
+from contextlib import contextmanager
 from dataclasses import replace
 from unittest import mock
 
@@ -14,7 +15,12 @@ from raft_config import Setting, config, exchange
 from raft_config.core.configuration import Member
 from raft_config.core.log import Entry
 from raft_config.core.state import PROTOCOL_VERSION
-from raft_config.exceptions import InvalidCommandError, OutcomeUnknownError, PeerSilentError
+from raft_config.exceptions import (
+    ConflictError,
+    InvalidCommandError,
+    OutcomeUnknownError,
+    PeerSilentError,
+)
 from raft_config.management.cli.terminal import Exit
 from raft_config.node.node import get_node
 from raft_config.schema import declared
@@ -158,6 +164,69 @@ def test_without_a_leader_the_admin_does_not_say_that_nothing_is_left_to_change(
     with mock.patch("raft_config.writing.delivery.LONGEST_SECONDS", 0.1):
         page = text_of(ada.get(f"{HISTORY}2/restore/", status=503))
     assert "cannot confirm that its values are current" in page
+
+
+@contextmanager
+def leader_down(cluster):
+    cluster.node.transport.down.add("b")
+    with mock.patch("raft_config.writing.delivery.LONGEST_SECONDS", 0):
+        yield
+    cluster.node.transport.down.clear()
+
+
+@pytest.mark.parametrize(
+    "command",
+    ["import file.json", "restore 1", "revert 2", "set PRICE=5", "reset PRICE", "switch-off OPEN"],
+)
+def test_without_a_leader_a_dry_run_works_and_warns(behind, capsys, command):
+    with leader_down(behind):
+        ended = run(*command.split(), "--dry-run")
+    assert ended.code == Exit.DONE
+    assert capsys.readouterr().err.count("may be old") == 1
+
+
+@pytest.mark.parametrize(
+    ("path", "body"),
+    [
+        ("import/?dry_run=true", {"PRICE": 5}),
+        ("restore/", {"index": 1, "dry_run": True}),
+        ("revert/", {"index": 2, "dry_run": True}),
+    ],
+)
+def test_a_dry_run_in_the_api_warns_only_without_a_leader(behind, ada, path, body):
+    with leader_down(behind):
+        answer = post(ada, path, body).json()
+    assert [change["name"] for change in answer["changes"]] == ["PRICE"]
+    assert [consequence["kind"] for consequence in answer["consequences"]] == ["not_current"]
+    assert "consequences" not in post(ada, path, body).json()
+
+
+def test_without_a_leader_the_api_does_not_say_that_there_is_nothing_to_do(behind, ada):
+    with leader_down(behind):
+        assert post(ada, "import/", FILE).status_code == 503
+        assert post(ada, "restore/", {"index": 2}).status_code == 503
+
+
+@pytest.mark.parametrize(("missed", "prune"), [("PRICE", False), ("OTHER", True)])
+def test_an_import_that_was_planned_from_old_values_is_a_conflict(cluster, caplog, missed, prune):
+    cluster.set("PRICE", 30)
+    cluster.replicate()
+    cluster.set(missed, 99)
+    with leader_down(cluster):
+        plan = exchange.plan_import({"OPEN": False, **FILE}, prune=prune)
+    assert "may be old" in caplog.text
+    with pytest.raises(ConflictError):
+        plan.propose()
+
+
+def test_an_import_that_was_planned_without_a_leader_is_made_if_its_values_were_current(cluster):
+    cluster.set("PRICE", 30)
+    cluster.replicate()
+    cluster.set("OPEN", value=False)
+    with leader_down(cluster):
+        plan = exchange.plan_import({"OTHER": 1, **FILE})
+    plan.propose()
+    assert config.OTHER == 1
 
 
 def test_an_import_within_a_transaction_is_refused_as_a_change_and_not_as_a_read(cluster):

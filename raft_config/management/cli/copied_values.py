@@ -50,7 +50,7 @@ def copy_values(
     or is not copied. If the other app `has_rules`, each value also replaces the setting's rules
     here; otherwise it replaces only the value for everybody else.
     """
-    catch_up(options)
+    catch_up(terminal, options)
     with config.pinned() as loaded:
         present = dict(loaded.values)
         if has_rules:

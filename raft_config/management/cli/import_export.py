@@ -117,7 +117,7 @@ def _import_arguments(parser: ArgumentParser) -> None:
 
 def _import(terminal: Terminal, options: Namespace) -> Exit:
     file = import_export.read_settings(read_input(options.file), options.file)
-    catch_up(options)
+    catch_up(terminal, options)
     with terminal.progress(_("Checking every value ...")) as progress:
         plan = import_export.plan_import_here(file, prune=options.prune, on_progress=progress.part)
     return write_plan(

@@ -50,7 +50,7 @@ def _stale_arguments(parser: ArgumentParser) -> None:
 
 def _stale(terminal: Terminal, options: Namespace) -> Exit:
     if options.prune:
-        catch_up(options)
+        catch_up(terminal, options)
     stale = find_stale()
     lines = _stale_lines(stale)
     data = {"stale": list(stale.removed), "renamed": stale.renamed}
@@ -92,7 +92,7 @@ def _stale_lines(stale: StaleNames) -> list[str]:
 
 
 def _reencrypt(terminal: Terminal, options: Namespace) -> Exit:
-    catch_up(options)
+    catch_up(terminal, options)
     reencryption = find_reencryption()
     problems = {name: localized_message(error) for name, error in reencryption.problems.items()}
     lines = [

@@ -150,13 +150,13 @@ def _end(terminal: Terminal, options: Namespace) -> Exit:
 
 
 def _keep(terminal: Terminal, options: Namespace) -> Exit:
-    catch_up(options)
+    catch_up(terminal, options)
     outcome = write(options, lambda: plan_keep(options.id))
     return answer_cancellation(terminal, outcome, options.id, _("Kept %d for good"))
 
 
 def _cancel(terminal: Terminal, options: Namespace) -> Exit:
-    catch_up(options)
+    catch_up(terminal, options)
     outcome = write(options, lambda: plan_cancel(options.id))
     return answer_cancellation(terminal, outcome, options.id)
 

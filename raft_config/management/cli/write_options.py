@@ -22,6 +22,7 @@ from ...writing import outcomes
 from ...writing.command_builder import Author
 from ...writing.consequences import ConsequenceKind
 from ...writing.delivery import catch_up_to_plan
+from ...writing.dry_runs import catch_up_or_warn
 from ...writing.outcomes import Outcome
 from ...writing.plan import ChangePlan
 from ...writing.schedule_changes import Cancellation
@@ -140,9 +141,13 @@ def author_from_options(options: Namespace, origin: str = Origin.CLI) -> Author:
     return Author(options.user, options.comment, origin, options.request_id, options.timeout)
 
 
-def catch_up(options: Namespace) -> None:
+def catch_up(terminal: Terminal, options: Namespace) -> None:
     """Apply the latest changes. Call this before reading the values that a plan depends on."""
-    catch_up_to_plan(options.request_id, options.timeout)
+    if getattr(options, "dry_run", False):  # not every subcommand has this option
+        for warning in catch_up_or_warn(options.timeout):
+            terminal.notify(warning.text)
+    else:
+        catch_up_to_plan(options.request_id, options.timeout)
 
 
 def write(options: Namespace, make_plan: PlanMaker, origin: str = Origin.CLI) -> Outcome:
@@ -201,7 +206,7 @@ def write_plan(
     @cache
     def planned() -> ChangePlan | Cancellation:
         if skipped is None:  # otherwise the caller has made the plan already
-            catch_up(options)
+            catch_up(terminal, options)
         return make_plan()
 
     with nullcontext() if options.dry_run else terminal.progress(_("Saving ...")):
