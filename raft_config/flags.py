@@ -85,8 +85,8 @@ def add_to_flag(
 
     For occasional scripts: pass all values in one call. `user=` is the author. A new rule goes
     before the first share; an earlier rule that turns the flag off still wins, which is logged.
-    It raises like `config.set`, and InvalidCommandError during a roll-out or a temporary value, or
-    if a scheduled change would undo the edit.
+    It raises like `config.set`, and InvalidCommandError during a temporary value, or if a
+    scheduled change would undo the edit. A roll-out goes on.
     """
     return _edit_list(flag, attribute, values, adds=True, user=user, comment=comment)
 

@@ -281,6 +281,15 @@ def before_and_after(change: Record) -> tuple[SettingState, SettingState]:
     return state_in(change.name, change.old), state_in(change.name, change.new)
 
 
+def is_rule_edit(before: SettingState, after: SettingState) -> bool:
+    """Whether both are the same step of the same roll-out, and differ only in the other rules."""
+    old, new = before.rollout, after.rollout
+    if old is None or new is None or before.is_off != after.is_off:
+        return False
+    is_edited = old.before != new.before or not before.has_value_of(after)
+    return is_edited and replace(old, before=new.before) == new
+
+
 def is_take_back(change: Record) -> bool:
     """Whether this history row restored the value that the setting had before its roll-out."""
     before, after = before_and_after(change)

@@ -10,25 +10,23 @@ from typing import TYPE_CHECKING, Any, Final
 from django.core.exceptions import ValidationError
 from django.utils.translation import gettext as _
 
-from ..conf import get_config
 from ..exceptions import ConflictError, InvalidCommandError, SchemaError, noop
 from ..history.states import current_states
 from ..live.cache import latest
 from ..live.rollout import MIN_REQUESTS, Rollout, Step, finished, widened
 from ..live.setting_state import SettingState, state_in
 from ..live.tracebacks import hides_secrets
-from ..live.visitors import check_attributes
-from ..models import MAX_COMMENT_CHARACTERS
 from ..schema import Conditional, declared, shorten
 from ..schema.codec import validation_error
 from ..schema.conditions.conditional import parse_condition
 from ..schema.strict_json import with_salt
 from ..schema.text import parse_duration
-from ..state_machine import Answer, Command, Origin, StrEnum, encode_command, has_conditions
+from ..state_machine import Answer, Command, Origin, StrEnum, has_conditions
 from ..writing import delivery, gate
 from ..writing.command_builder import Author, encoded, known_setting
 from ..writing.from_python import Options, PlanOptions, write_from_python
 from ..writing.plan import ChangePlan, Encoded, propose_plan
+from ..writing.rollout_rules import check_steps
 from ..writing.rule_warnings import who_keeps_new_value
 from ..writing.stored_change import StoredChange
 from .guard import GuardOutcome
@@ -48,9 +46,6 @@ class RolloutAction(StrEnum):
 
 
 PAUSE, CONTINUE, NEXT, TAKE_BACK = ACTIONS = tuple(RolloutAction)
-
-_ENTRY_OVERHEAD_BYTES: Final = 4 * MAX_COMMENT_CHARACTERS + 2000
-"""The space reserved in an entry for everything but the value: the comment and the names."""
 
 MAX_STEPS: Final = 20
 MAX_SECONDS: Final = 365 * 24 * 3600
@@ -172,19 +167,15 @@ def plan_rollout(
         min_requests=min_requests or MIN_REQUESTS,
         defers_evidence=not min_requests,
     )
-    values = []
-    for step in parsed_steps:  # check every step now, not when it is reached
-        present = widened(present, step.condition, new)
-        values.append(present)
-        check_attributes({name: present})
-        _require_room(name, rollout.added_to(encoded({name: present})[name]))
+    first_step = widened(present, parsed_steps[0].condition, new)
+    check_steps(name, rollout, first_step, new)
     # The stored value shows only the first step, so the summary lists all steps for the history.
     listed = ", ".join(f"{step.condition} ({step.duration})" for step in parsed_steps)
     summary = _("Roll-out: %s, then everybody.") % shorten(listed, 400)
     if not guard:
         summary += " " + _("It has no guard.")
     return ChangePlan(
-        {name: values[0]},
+        {name: first_step},
         expected={name: state.index if expected_index is None else expected_index},
         rollouts={name: rollout},
         summary=summary,
@@ -201,20 +192,6 @@ def _require_startable(state: SettingState) -> None:
             "value that is to stay."
         )
         raise InvalidCommandError(problem, name=state.name)
-
-
-def _require_room(name: str, text: str) -> None:
-    """Raise if a step is too large. It stores both values, and the new one once per condition."""
-    limit = get_config().timing.max_command_bytes
-    data = encode_command(Command("", {name: text}), limit - _ENTRY_OVERHEAD_BYTES)
-    size = len(data) + _ENTRY_OVERHEAD_BYTES
-    if size > limit:
-        problem = noop(
-            "%(name)s is too large for this roll-out: a step takes %(size)s bytes in the log, and "
-            "an entry has room for %(limit)s (MAX_COMMAND_BYTES). Use only steps that are shares, "
-            "or a shorter value."
-        )
-        raise InvalidCommandError(problem, name=name, size=f"{size:,}", limit=f"{limit:,}")
 
 
 def act(

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import time
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from datetime import timezone
-from itertools import takewhile
+from itertools import pairwise, takewhile
 from typing import Any, Final
 
 from django.utils.translation import gettext as _
@@ -22,6 +23,7 @@ from ..live.rollout import Rollout
 from ..live.setting_state import (
     SettingState,
     before_and_after,
+    is_rule_edit,
     is_take_back,
     setting_state_of,
     state_in,
@@ -286,7 +288,7 @@ def status(name: str) -> RolloutStatus | None:
     else:
         state = RUNNING
 
-    since = rows[0].note.changed_at if rows else _changed_at(index, alias)
+    since = _timer_start(rows) if rows else _changed_at(index, alias)
     changes = []
     for row in rows:
         before, after = before_and_after(row)
@@ -319,6 +321,22 @@ def under_way() -> list[RolloutStatus]:
         if current and not current.is_over:
             statuses.append(current)
     return statuses
+
+
+def _timer_start(rows: Sequence[Record]) -> float:
+    """The time of the latest change, except for edits of the other rules. `rows` are newest first.
+
+    If those restarted the timer, a daily `add_to_flag` would keep a step of one day from ending.
+    """
+    # The first change after a rename has a second row, which removes the former name.
+    set_at = {row.index for row in rows if row.new}
+    changes = [row for row in rows if row.new or row.index not in set_at]
+    for change, previous in pairwise(changes):
+        before = state_in(previous.name, previous.new)
+        after = state_in(change.name, change.new)
+        if not is_rule_edit(before, after):
+            return change.note.changed_at
+    return rows[-1].note.changed_at
 
 
 def _changed_at(index: int, alias: str) -> float:

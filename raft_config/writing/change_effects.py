@@ -24,7 +24,7 @@ from ..history.timeline_text import (
     requested_period_in_words,
 )
 from ..live.rollout import Rollout
-from ..live.setting_state import SettingState, state_in
+from ..live.setting_state import SettingState, is_rule_edit, state_in
 from ..schema.conditions import parse_condition
 from ..schema.conditions.localized import phrase
 from ..state_machine import CancelSchedule, Command, has_conditions
@@ -244,6 +244,9 @@ class _Change:
             yield self._consequence(
                 ConsequenceKind.HIDDEN, _("The roll-out of %(name)s waits until it is resumed.")
             )
+        elif is_rule_edit(self.before, self.after):
+            text = _("The roll-out of %(name)s keeps its step, its visitors and its counts.")
+            yield self._consequence(ConsequenceKind.ROLLOUT, text)
         elif new and (new != old or self.before.is_off):
             yield from self._describe_steps(new)
         if new or not old:
@@ -289,12 +292,16 @@ class _Change:
 
     def visitor_warnings(self, *, keeps_conditions: bool) -> Iterator[Consequence]:
         """Warn about the new value's rules and items, and about visitors who won't get it."""
-        if not self.sets_value or (self.after.rollout and not self.after.is_off):
+        edits_rollout = is_rule_edit(self.before, self.after)
+        is_step = self.after.rollout and not (self.after.is_off or edits_rollout)
+        if not self.sets_value or is_step:
             return
         for text in item_warnings(self.after, self.wording):
             yield Consequence(ConsequenceKind.DOUBTFUL_ITEM, self.name, text)
         for text in order_warnings(self.name, self.after.conditional, self.wording):
             yield Consequence(ConsequenceKind.DOUBTFUL_CONDITION, self.name, text)
+        if edits_rollout:  # a rule that makes no difference now may do so in a later step
+            return
         for text in redundancy_warnings(self.name, self.after.conditional, self.wording):
             yield Consequence(ConsequenceKind.REDUNDANT_RULE, self.name, text)
         if self._drops_unreadable_rules:
@@ -323,7 +330,8 @@ class _Change:
 
     def condition_warnings(self, reader: Any) -> Iterator[Consequence]:
         """Warnings about likely mistakes in the conditions, or in the steps of a roll-out."""
-        if rollout := self.after.rollout:
+        rollout = self.after.rollout
+        if rollout and not is_rule_edit(self.before, self.after):
             steps = [(step.condition, step.duration) for step in rollout.steps[rollout.step :]]
             warnings = warnings_about_steps(steps, reader)
         else:

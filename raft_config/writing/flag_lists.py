@@ -20,7 +20,8 @@ from ..schema.conditions.comparisons import text_of
 from ..schema.conditions.conditional import EXACT, SHARE, WAFFLE_COOKIE
 from .command_builder import known_setting
 from .delivery import read_latest
-from .proposals import propose
+from .plan import ChangePlan
+from .rollout_rules import RolloutRules
 
 logger = logging.getLogger("raft_config")
 
@@ -46,19 +47,20 @@ def edit_list(
         state = current_state(name)
         if state.problem:
             raise state.problem
-        current = _as_conditional(state)
-        if adds:
-            edited = _add_to_lists(current, attribute, values)
+        if rules := RolloutRules.of(state):
+            plan = _plan_during_rollout(rules, attribute, values, adds=adds)
         else:
-            edited = _remove_from_lists(current, attribute, values)
+            plan = _plan_edit(state, attribute, values, adds=adds)
+        edited = plan.values.get(name, _as_conditional(state))
+        if not adds:
             _refuse_if_still_listed(name, edited, attribute, values)
         is_undone = any(
             _undoes(later, attribute, values, adds=adds) for later in _later_values(state)
         )
-        is_changed = edited != current
+        is_changed = not plan.is_empty
         if is_changed:
             _refuse_if_not_lasting(state, is_undone=is_undone)
-            propose({name: edited}, expected={name: state.index}, **author)
+            plan.propose(**author)
         elif is_undone:
             problem = "The list of %s needs no edit now, but a scheduled change will alter that."
             logger.warning(problem, name)
@@ -70,6 +72,43 @@ def edit_list(
         with suppress(ConflictError):
             return attempt()
     return attempt()
+
+
+def _plan_edit(
+    state: SettingState, attribute: str, values: Sequence[Any], *, adds: bool
+) -> ChangePlan:
+    current = _as_conditional(state)
+    edit = _add_to_lists if adds else _remove_from_lists
+    edited = edit(current, attribute, values)
+    if edited == current:
+        return ChangePlan({})
+    return ChangePlan({state.name: edited}, expected={state.name: state.index})
+
+
+def _plan_during_rollout(
+    rules: RolloutRules, attribute: str, values: Sequence[Any], *, adds: bool
+) -> ChangePlan:
+    """Edit only the lists that are not steps of the roll-out, so that it goes on."""
+    other = Conditional(None, rules.other)
+    absorbed = Conditional(None, rules.absorbed)
+    step_lists = _lists_that_turn_on(Conditional(None, rules.own), attribute).values()
+    outside_steps = [value for value in values if not _is_in_any(step_lists, value)]
+    if adds:
+        new_other = _remove_from_lists(other, attribute, values, gives=False)
+        new_other = _add_to_lists(new_other, attribute, outside_steps)
+        new_absorbed = absorbed
+    elif len(outside_steps) < len(values):
+        problem = noop(
+            "A step of the roll-out of %(name)s lists one of these values. To keep it out, add a "
+            "rule in the admin."
+        )
+        raise InvalidCommandError(problem, name=rules.state.name)
+    else:
+        new_other = _remove_from_lists(other, attribute, values)
+        new_absorbed = _remove_from_lists(absorbed, attribute, values)
+    if new_other == other and new_absorbed == absorbed:
+        return ChangePlan({})
+    return rules.plan(new_other.cases, new_absorbed.cases)
 
 
 def _check_value(value: Any) -> None:
@@ -103,12 +142,8 @@ def _undoes(later: Conditional, attribute: str, values: Sequence[Any], *, adds: 
 
 
 def _refuse_if_not_lasting(state: SettingState, *, is_undone: bool) -> None:
-    # A change would end the roll-out, or make the temporary value permanent.
-    if state.rollout or state.end:
-        problem = noop(
-            "%(name)s is in a roll-out or has a temporary value. Change its list after that has "
-            "ended."
-        )
+    if state.end:  # a change would make the temporary value permanent
+        problem = noop("%(name)s has a temporary value. Change its list after that has ended.")
         raise InvalidCommandError(problem, name=state.name)
     if is_undone:
         problem = noop(

@@ -393,11 +393,13 @@ class ChangePlan:
     def _runs_rollout(self) -> bool:
         """Whether the entry sets the ROLLOUTS record, which conflicts with a switch-off.
 
-        It does not when an undo restores a paused roll-out to a setting that is off.
+        It does not when an undo restores a paused roll-out to a setting that is off. An edit of
+        the other rules does not either: its roll-out has set the record already.
         """
-        if not self.rollouts:
+        starting = [rollout for rollout in self.rollouts.values() if not rollout.id]
+        if not starting:
             return False
-        is_paused = all(rollout.is_paused for rollout in self.rollouts.values())
+        is_paused = all(rollout.is_paused for rollout in starting)
         return not is_paused or latest().off.keys().isdisjoint(self.values)
 
     def _with_kept_conditions(

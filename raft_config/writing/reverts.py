@@ -16,7 +16,13 @@ from ..history.forecast import timeline_of
 from ..history.timeline_text import PLAIN, Wording
 from ..live.cache import latest
 from ..live.rollout import Rollout
-from ..live.setting_state import SettingState, before_and_after, setting_state_of, state_in
+from ..live.setting_state import (
+    SettingState,
+    before_and_after,
+    is_rule_edit,
+    setting_state_of,
+    state_in,
+)
 from ..node.node import get_node
 from ..schema import SchemaError, declared
 from ..state_machine import NEST_VERSION, is_end
@@ -181,7 +187,7 @@ def _with_ends(
 def _plan_old_values(
     texts: records.Texts, reset: tuple[str, ...], expected: dict[str, int]
 ) -> ChangePlan:
-    """A plan that restores old values. A roll-out comes back paused, with its guard."""
+    """A plan that restores old values. An earlier step of a roll-out comes back paused."""
     settings = declared()
     loaded = latest()
     values: dict[str, Any] = {}
@@ -208,7 +214,11 @@ def _plan_old_values(
         except SchemaError as error:
             unreadable[name] = Unreadable(texts[name], error)
             continue
-        if old.rollout and not settings[name].secret:
+        if old.rollout is None or settings[name].secret:
+            continue
+        if is_rule_edit(old, current):
+            rollouts[name] = old.rollout
+        else:
             # Restore the roll-out paused, or it would advance to everybody again. Clearing its id
             # restarts its counts.
             rollouts[name] = replace(old.rollout, id="", is_paused=True)

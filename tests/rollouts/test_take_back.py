@@ -41,7 +41,7 @@ def test_guard_removes_a_leftover_share_and_names_who_keeps_the_value():
     change = roll_out_harm(HALF)
     assert current_state("LIMIT").given == Conditional(10, {"user is ada": 50, "staff": 20})
     assert change.note.comment.endswith(f". {STAYS} ada.")
-    assert "roll-out taken back" in summarize("LIMIT", change.old, change.new)
+    assert summarize("LIMIT", change.old, change.new) == "Roll-out taken back; removed 50 %"
 
 
 def test_guard_leaves_the_share_of_another_value_with_the_same_visitors():
