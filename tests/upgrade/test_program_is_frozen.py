@@ -1,4 +1,4 @@
-"""The program of 0.2.0 really is one: it uses what that release offered, and passes on it."""
+"""Each frozen program passes on its release. That of 0.2.0 uses all that its release offered."""
 
 import ast
 import os
@@ -90,7 +90,16 @@ def test_program_uses_no_internal_name(offered):
     assert {name for name in ours if not is_public(name)} == set()
 
 
-def test_program_passes_on_its_release(release):
+@pytest.mark.parametrize(
+    ("commit", "program"),
+    [
+        ("8a2b8e88", "test_program_0_2.py"),
+        ("4f8a133b", "test_program_0_3_0.py"),
+        ("dab8e77f", "test_program_0_3_1.py"),
+    ],
+)
+def test_program_passes_on_its_release(commit, program, tmp_path):
+    release = code_of(commit, tmp_path)
     # Our conftest.py files know the modules of today, so the program runs without them.
     options = ("--noconftest", "--import-mode=append", "-p", "no:cacheprovider", "-q")
     run = (
@@ -98,7 +107,7 @@ def test_program_passes_on_its_release(release):
         "sys.exit(pytest.main(sys.argv[1:]))"
     )
     ended = subprocess.run(  # noqa: S603 - our own program
-        [sys.executable, "-c", run, *options, str(PROGRAM)],
+        [sys.executable, "-c", run, *options, str(Path(__file__).with_name(program))],
         cwd=release,
         env={**os.environ, "PYTHONPATH": str(ROOT)},
         capture_output=True,
