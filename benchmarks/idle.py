@@ -62,7 +62,7 @@ def main() -> None:
 
 
 def _measure(groups: Mapping[str, int]) -> dict[str, Usage]:
-    return {name: _usage_of(pid) for name, pid in groups.items()}
+    return {name: usage_of(pid) for name, pid in groups.items()}
 
 
 def _requests(logs: Path) -> dict[str, int]:
@@ -89,7 +89,7 @@ def _fields(process: Path) -> list[str]:
     return (process / "stat").read_text().rpartition(")")[2].split()
 
 
-def _usage_of(pid: int) -> Usage:
+def usage_of(pid: int) -> Usage:
     """That of the process, and of those that it started and that lead no group of their own."""
     total = Usage()
     for folder in Path("/proc").iterdir():
