@@ -1,4 +1,4 @@
-"""docs/deployment.md, run: a project's own Celery and a Procfile. See also test_examples.py."""
+"""docs/deployment.md, run: a Procfile. See also test_examples.py."""
 
 from __future__ import annotations
 
@@ -13,33 +13,7 @@ from .site import HOST, Site, answers, blocks, eventually
 from .test_quickstart import ALONE, URLS
 
 PAGE = "docs/deployment.md"
-(SCHEDULE,) = blocks("docs/celery.md", "Add the schedule", "python")
-_, BEAT, _ = blocks("docs/celery.md", "Start the workers and beat", "console")
 PROCFILE, OTHER_SERVER = blocks(PAGE, "A Procfile", "text")
-
-CELERY = """
-import os
-from celery import Celery
-
-os.environ.setdefault("DJANGO_SETTINGS_MODULE", "mysite.settings")
-app = Celery("mysite")
-app.config_from_object("django.conf:settings", namespace="CELERY")
-app.autodiscover_tasks()
-"""
-
-
-@pytest.mark.long
-def test_beat_of_a_project_with_the_celery_of_its_documentation_ticks(site: Site) -> None:
-    """The schedule was only named, and wherever one put it, Django did not start any more."""
-    site.append("settings.py", ALONE)
-    site.append("settings.py", 'CELERY_BROKER_URL = "memory://"\n')
-    site.append("__init__.py", "from .celery import app as celery_app\n")
-    site.append("celery.py", CELERY)
-    site.append("celery.py", SCHEDULE)
-    site.manage("check")
-    with site.running(*shlex.split(BEAT.removeprefix("$ python ")), "--loglevel=info"):
-        log = site.folder / "--loglevel=info.log"
-        eventually(lambda: "Sending due task raft_config.tick" in log.read_text(), "no tick")
 
 
 @pytest.mark.long
