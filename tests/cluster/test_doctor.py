@@ -3,6 +3,7 @@
 import enum
 import time
 from dataclasses import asdict, replace
+from unittest.mock import Mock
 
 import pytest
 from django.db import OperationalError, connection
@@ -12,11 +13,13 @@ from raft_config.cluster import describe
 from raft_config.cluster.operate.join import forget_all
 from raft_config.cluster.report import declarations
 from raft_config.cluster.report.declarations import Declarations
-from raft_config.cluster.report.findings import NODE_UNREACHABLE
+from raft_config.cluster.report.findings import NODE_UNREACHABLE, database_finding
 from raft_config.conf import get_config
+from raft_config.core.events import AllowLeadership
 from raft_config.exceptions import PeerRejectedError, PeerUnavailableError, PeerUnreachableError
 from raft_config.models import Node as NodeRow
 from raft_config.process.refresher import refresher_of
+from raft_config.process.time_limits import OverdueError
 from raft_config.schema import Setting
 from raft_config.state_machine import decode_command
 
@@ -433,3 +436,57 @@ def test_peer_with_the_database_of_another_needs_its_own_only_if_that_one_has_th
     first, *others = doctor()["findings"]
     assert (first["code"], first["subject"], bool(others)) == ("other-node-id", "node b", True)
     assert ("of its own" in first["remedy"].partition(". ")[0]) is is_second_copy
+
+
+def test_driver_that_misses_a_url_which_answers_the_doctor_has_to_be_restarted(well, peers):
+    well.process(AllowLeadership(allowed=False))
+    peers.facts["b"] |= {"may_lead": False}
+    found = doctor()["findings"]
+    own, other = [finding["remedy"] for finding in found if finding["code"] == "not-at-own-url"]
+    assert "old secret or URL. Restart" in own
+    assert other == "Run `raft_doctor` on node b: it says why."
+    assert "old secret" not in str(run("--json", command="raft_status").json)
+
+
+@pytest.mark.parametrize(
+    ("message", "advice"),
+    [
+        ("FATAL:  sorry, too many clients already", "raise the limit"),
+        ("FATAL:  remaining connection slots are reserved", "raise the limit"),
+        ('FATAL:  too many connections for role "shop"', "raise the limit"),
+        ("no more connections allowed (max_client_conn)", "raise the limit"),
+        ("(1040, 'Too many connections')", "raise the limit"),
+        ("User 'shop' has exceeded the 'max_user_connections' resource", "raise the limit"),
+        ("Connection refused", "start the server"),
+    ],
+)
+def test_server_without_a_free_connection_does_not_have_to_be_started(node, message, advice):
+    assert advice in database_finding(node.config, OperationalError(message)).remedy
+
+
+def hang(monkeypatch, query):
+    overdue = Mock(side_effect=OverdueError(is_lasting=False))
+    monkeypatch.setattr(f"raft_config.cluster.report.doctor.{query}", overdue)
+    return overdue
+
+
+@pytest.mark.parametrize(
+    ("query", "code", "advice"),
+    [
+        ("require_readable", "database-away", "Check the database's server"),
+        ("left_behind", "values-left-behind", "Start that database"),
+        ("missing_names", "missing-names", "Check the database's server"),
+    ],
+)
+def test_database_that_hangs_is_reported_and_not_asked_again(
+    well, monkeypatch, query, code, advice
+):
+    overdue = hang(monkeypatch, query)
+    assert advice in wrong()[code]
+    assert overdue.call_count == 1
+
+
+def test_node_with_settings_does_not_wait_for_its_former_database(well, monkeypatch):
+    hang(monkeypatch, "left_behind")
+    monkeypatch.setattr("raft_config.cluster.report.doctor.has_stored_changes", lambda _node: True)
+    assert wrong() == {}

@@ -10,22 +10,24 @@ from celery.contrib.testing.worker import start_worker
 from celery.signals import setup_logging
 from kombu.transport.filesystem import Channel
 
-from raft_config.cluster.report import status
+from raft_config.cluster.report import driver_check, status
 from raft_config.cluster.report.driver_check import Queue, check_driver, inspect_queue
+from raft_config.storage.journal_tables import Measurements
+from raft_config.storage.local import version_file
 
 from ..support.peers import elect, eventually
 
 WORKER = Queue("raft.a", consumers=("celery@one",))
 
 
-def found(queue, *, is_driven=True, late_seconds=0.02, is_late=False):
+def found(queue, *, is_driven=True, late_seconds=0.02, is_late=False, age_seconds=4.0):
     """The findings on a driver, and on its queue if there is a broker."""
     here = SimpleNamespace(
         node_id="a",
         is_driven=is_driven,
         is_late=is_late,
         lateness_seconds=late_seconds,
-        driver_age_seconds=4.0,
+        driver_age_seconds=age_seconds if is_driven else None,
     )
     return {finding.code: finding for finding in check_driver(here, queue)}
 
@@ -40,12 +42,13 @@ def test_driver_that_is_late_may_cost_an_election():
     driver = found(WORKER, late_seconds=0.5, is_late=True)["driver-late"]
     assert (driver.level.value, "500 ms late" in driver.text) == ("warning", True)
     assert "worker -Q raft.a -c 1" in driver.remedy
+    assert "an outage of Celery's broker" in driver.remedy
 
 
 @pytest.mark.parametrize("queue", [None, Queue("raft.a")])
 def test_late_driver_that_is_no_celery_worker_needs_none(queue):
     driver = found(queue, late_seconds=0.5, is_late=True)["driver-late"]
-    assert driver.remedy == "Check what else keeps its machine busy."
+    assert driver.remedy.endswith("If it lasts, check what else keeps its machine busy.")
 
 
 @pytest.mark.slow
@@ -116,6 +119,24 @@ def test_broker_that_is_down_is_reported_as_such():
     assert "refused" in findings["broker-down"].text
 
 
+@pytest.mark.parametrize(("age_seconds", "code"), [(0.5, "broker-not-needed"), (5, "broker-down")])
+def test_broker_is_blamed_only_if_the_driver_has_stopped_too(age_seconds, code):
+    findings = found(Queue("raft.a", problem="refused"), age_seconds=age_seconds)
+    assert list(findings) == ["driver", code]
+
+
+def test_new_process_sees_that_the_driver_has_stopped_as_soon_as_the_web_server_does(
+    leader, monkeypatch
+):
+    seconds = status.DRIVER_SECONDS + 1
+    leader.journal.tables.measure((leader.clock() - seconds - 1, Measurements(ticks=1)))
+    words = version_file.version_file_of(leader.config).current_words()
+    words[version_file.DRIVEN] = time.monotonic_ns() - int(seconds * 1e9)
+    assert not status.read().is_driven
+    monkeypatch.setattr(version_file, "_files", {})
+    assert not status.read().is_driven
+
+
 def test_without_a_broker_the_driver_is_started_by_its_command():
     assert "Start `raft_node` on it" in found(None, is_driven=False)["not-driven"].remedy
 
@@ -169,6 +190,7 @@ def test_worker_is_found_for_its_queue_and_for_no_other(app):
     with start_worker(app, perform_ping_check=False, queues=["raft.b"], pool="solo"):
         eventually(lambda: inspect_queue("raft.b").consumers)
         assert inspect_queue("raft.a").consumers == ()
+        eventually(app.control.ping)  # the project's own client still gets its replies
 
 
 @pytest.mark.long
@@ -206,3 +228,12 @@ def test_broker_that_does_not_answer_holds_nobody_up(app):
     begun = time.monotonic()
     assert inspect_queue("raft.a").problem
     assert time.monotonic() - begun < 20
+
+
+@pytest.mark.usefixtures("app")
+def test_broker_that_hangs_is_reported_after_a_deadline(monkeypatch):
+    thawed = threading.Event()
+    monkeypatch.setattr(driver_check, "_query_broker", lambda *_: thawed.wait(20))
+    monkeypatch.setattr(driver_check, "BROKER_SECONDS", 0)
+    assert inspect_queue("raft.a") == Queue("raft.a", problem="It was silent for 0 s.")
+    thawed.set()

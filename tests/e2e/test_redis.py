@@ -52,7 +52,7 @@ def test_cluster_outlives_its_broker(nodes: Nodes, redis: Redis) -> None:
     nodes.kill(leader)
     survivor = next(node_id for node_id in nodes.agents if node_id != leader)
     assert "error" not in nodes.agents[survivor].ask(set="after an election", timeout=60)
-    assert "broker-down" in findings_of(nodes, survivor)
+    wait_for(lambda: "broker-down" in findings_of(nodes, survivor))
     redis.start()
     wait_for(lambda: "broker-down" not in findings_of(nodes, survivor))
     nodes.start(leader)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import signal
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -89,6 +90,20 @@ def test_nodes_are_driven_again_once_the_broker_is_started(nodes: Cluster, redis
     redis.stop()
     assert "Start it" in await_finding(nodes, "a", "broker-down")["remedy"]
     await_finding(nodes, "a", "not-driven")
+    redis.start()
+    check_healthy(nodes)
+
+
+@pytest.mark.follows("broker-down")
+def test_nodes_are_driven_again_once_a_frozen_broker_is_restarted(
+    nodes: Cluster, redis: Redis
+) -> None:
+    redis.process.send_signal(signal.SIGSTOP)
+    try:
+        assert "restart it if it hangs" in await_finding(nodes, "a", "broker-down")["remedy"]
+    finally:
+        redis.process.kill()
+        redis.process.wait()
     redis.start()
     check_healthy(nodes)
 

@@ -120,7 +120,7 @@ def test_celery_drives_on_time_once_the_ticks_have_their_own_worker(
     spawn(alone, "b", "worker", *CELERY, "worker", "-Q", "celery,raft.b", "-c", "1")
     spawn(alone, "b", "beat", *CELERY, "beat", "-s", str(tmp_path / "schedule"))
 
-    remedy = await_remedy(alone, "b", "driver-late", "Start a worker for its ticks alone")
+    remedy = await_remedy(alone, "b", "driver-late", "start a worker for its ticks alone")
     command = remedy.split("`")[1].replace("PROJECT", "demo_site.celery")
     spawn(alone, "b", "ticks", "-m", *command.split())
     wait_for(lambda: not {"driver-late", "not-driven"} & codes(alone, "b"), 120)

@@ -8,9 +8,10 @@ findings.
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from functools import partial
 from typing import Any, Final
 
 from django.core.checks import WARNING, run_checks
@@ -25,8 +26,10 @@ from ...node.etcd.node import EtcdNode
 from ...node.etcd.status import describe_endpoints
 from ...node.node import Node
 from ...node.runtime import CANNOT_TAKE_PART
-from ...schema import DecryptionError, SchemaError, Setting
+from ...process.time_limits import OverdueError
+from ...schema import Conditional, DecryptionError, SchemaError, Setting
 from ...schema.encryption import key_ids
+from ...storage.former_database import left_behind
 from ...storage.summary import NodeSummary
 from ...storage.write_faults import require_readable
 from ...transport.calls import Probe, read_reply
@@ -36,7 +39,7 @@ from . import findings
 from .declarations import DeclarationComparison, compare_declarations
 from .diagnosis import diagnose, local_time
 from .driver_check import inspect_queue
-from .facts import Facts
+from .facts import Facts, has_stored_changes
 from .finding_types import Finding, Level, as_sentence
 from .member_check import with_protocol
 from .notify_check import check_notifications
@@ -46,6 +49,8 @@ from .probes import Probes, ReverseProbe
 from .survey import members_and_peers, ping, query_facts, query_others
 
 STUCK_SECONDS = 3.0
+DATABASE_SECONDS = 8.0
+"""How long a database may be silent. Less than CONNECT_SECONDS, which would hide that it hangs."""
 CERTIFICATE_WARNING_SECONDS = 14 * 24 * 3600
 
 _REPEATED_BY_CHECK: Final = {
@@ -57,11 +62,35 @@ _REPEATED_BY_CHECK: Final = {
 
 def examine_cluster(node: Node) -> list[Finding]:
     """Every finding, good ones included. The first one says whether settings can be changed."""
+    alias = node.config.database
     try:
-        require_readable(node.config.database)
+        if silence := _silence_of(node, partial(require_readable, alias)):
+            return [findings.database_finding(node.config, silence)]
+        require_readable(alias)
+        if _silence_of(node, partial(_ask_former_database, node)):
+            return [findings.FORMER_DATABASE_AWAY("node", node=node.config.node_id)]
         return _examine(node)
     except DatabaseFailure as error:
         return [findings.database_finding(node.config, error)]
+
+
+def _silence_of(node: Node, query: Callable[[], object]) -> OverdueError | None:
+    """Try a query with a deadline, before the checks make it without one.
+
+    Any other failure is left to those checks, because this trial uses another connection.
+    """
+    with suppress(DatabaseFailure):
+        try:
+            node.time_limits.run("doctor", query, DATABASE_SECONDS)
+        except OverdueError as error:
+            return error
+    return None
+
+
+def _ask_former_database(node: Node) -> None:
+    """As the checks do: a node without settings may have left them in the site's database."""
+    if not has_stored_changes(node):
+        left_behind(node.config.database)
 
 
 def _examine(node: Node) -> list[Finding]:
@@ -92,7 +121,7 @@ def _with_project(
     """Add the findings about the project's settings to those about the cluster."""
     repeated = _REPEATED_BY_CHECK.get(results[0].code)
     checks = (finding for finding in _check_project(node) if finding.code != repeated)
-    values = [*declarations.findings(), *_check_values(declarations)]
+    values = [*declarations.findings(), *_check_values(node, declarations)]
     return [*results, *checks, *values, *check_notifications(node)]
 
 
@@ -113,7 +142,7 @@ def _check_project(node: Node) -> Iterator[Finding]:
         yield findings.SETTINGS_VALID("settings")
 
 
-def _check_values(declarations: DeclarationComparison) -> Iterator[Finding]:
+def _check_values(node: Node, declarations: DeclarationComparison) -> Iterator[Finding]:
     """Yield findings about values that cannot be loaded or decoded.
 
     A missing encryption key is reported by a separate finding.
@@ -134,9 +163,17 @@ def _check_values(declarations: DeclarationComparison) -> Iterator[Finding]:
     for name in loaded.declared:
         if rules := loaded.conditions_of(name):
             with_rules[name] = rules
+    yield from _check_names(node, with_rules)
+    yield from _check_scheduled_values(loaded.declared, declarations)
+
+
+def _check_names(node: Node, with_rules: Mapping[str, Conditional]) -> Iterator[Finding]:
+    """Look up the users and groups that rules name. They may be in another database."""
+    if _silence_of(node, partial(missing_names, with_rules)):
+        yield findings.NAMES_NOT_CHECKED("settings")
+        return
     for name, sentences in missing_names(with_rules).items():
         yield findings.MISSING_NAMES(name, name=name, problem=" ".join(sentences))
-    yield from _check_scheduled_values(loaded.declared, declarations)
 
 
 def _check_scheduled_values(

@@ -5,14 +5,26 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
+from django.utils.translation import gettext as _
+
+from ...process.threads import Call, spawn, wait
 from . import findings
 from .finding_types import Finding
 from .status import ClusterStatus
 
+if TYPE_CHECKING:
+    from celery import Celery
+
 ANSWER_SECONDS = 1
 """How long to wait for the workers to report their queues."""
+
+BROKER_SECONDS = 10
+"""How long to wait for all answers of the broker together."""
+
+TICKING_SECONDS = 5
+"""A driver that was seen this recently is still at work. `is_driven` lasts for half a minute."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,33 +42,54 @@ class Queue:
 
 def inspect_queue(name: str) -> Queue | None:
     """Query the broker. Return None for an in-memory broker, which only the driver can reach."""
-    from celery import current_app  # noqa: PLC0415 - a page that shows the status needs no Celery
+    from celery.app import app_or_default  # noqa: PLC0415 - the status page needs no Celery
 
-    if str(current_app.conf.broker_url or "memory:").startswith("memory:"):
+    app = app_or_default()
+    if str(app.conf.broker_url or "memory:").startswith("memory:"):
         return None
+    # In a thread, because Celery waits without limit for a broker that accepts but never answers.
+    query = Call(_query_broker)
+    spawn("raft-doctor", query, app, name)
+    wait(query.done, BROKER_SECONDS)
+    if not query.done.is_set():
+        return Queue(name, problem=_("It was silent for %d s.") % BROKER_SECONDS)
     try:
-        with current_app.connection_for_read() as connection:
-            connection.ensure_connection(max_retries=1, timeout=ANSWER_SECONDS)
-            waiting = 0
-            channel: Any = connection.channel()
-            with suppress(*connection.channel_errors):  # there is no such queue yet
-                waiting = channel.queue_declare(name, passive=True).message_count
-            inspector = current_app.control.inspect(timeout=ANSWER_SECONDS, connection=connection)
-            answers = inspector.active_queues() or {}
-            consumers = []
-            for worker, queues in answers.items():
-                queue_names = [queue["name"] for queue in queues]
-                if name in queue_names:
-                    consumers.append(worker)
-            consumers.sort()
-            if consumers and not waiting:
-                inspector = current_app.control.inspect(
-                    destination=consumers, timeout=ANSWER_SECONDS, connection=connection
-                )
-                waiting = _prefetched_ticks(name, inspector.reserved() or {})
+        return query.result()
     except Exception as problem:  # noqa: BLE001 - each broker has errors of its own
         return Queue(name, problem=str(problem) or type(problem).__name__)
+
+
+def _query_broker(app: Celery, name: str) -> Queue:
+    with app.connection_for_read() as connection:
+        connection.ensure_connection(max_retries=1, timeout=ANSWER_SECONDS)
+        waiting = 0
+        channel: Any = connection.channel()
+        with suppress(*connection.channel_errors):  # there is no such queue yet
+            waiting = channel.queue_declare(name, passive=True).message_count
+        consumers = []
+        for worker, queues in _ask_workers(app, connection, "active_queues").items():
+            queue_names = [queue["name"] for queue in queues]
+            if name in queue_names:
+                consumers.append(worker)
+        consumers.sort()
+        if consumers and not waiting:
+            waiting = _prefetched_ticks(name, _ask_workers(app, connection, "reserved", consumers))
     return Queue(name, tuple(consumers), waiting)
+
+
+def _ask_workers(
+    app: Celery, connection: Any, command: str, workers: list[str] | None = None
+) -> dict[str, Any]:
+    """Return the replies to a command of `celery inspect`, by worker. By default all are asked."""
+    # A new client, because `app.control` gets replies only in the first thread that has used it.
+    control: Any = type(app.control)(app)
+    replies = control.broadcast(
+        command, destination=workers, connection=connection, reply=True, timeout=ANSWER_SECONDS
+    )
+    by_worker: dict[str, Any] = {}
+    for reply in replies or ():
+        by_worker.update(reply)
+    return by_worker
 
 
 def _prefetched_ticks(name: str, reserved: Mapping[str, Any]) -> int:
@@ -82,14 +115,19 @@ def check_driver(here: ClusterStatus, queue: Queue | None) -> Iterator[Finding]:
     consumers = queue.consumers if queue else ()
     waiting = queue.waiting if queue else 0
     is_blocked = bool(consumers and waiting and not here.is_driven)
-    has_busy_worker = is_blocked or (kind is findings.DRIVER_LATE and consumers)
-    remedy = findings.TICKS_NEED_A_WORKER if has_busy_worker else ""
+    remedy = ""
+    if is_blocked:
+        remedy = findings.TICKS_NEED_A_WORKER
+    elif kind is findings.DRIVER_LATE and consumers:
+        remedy = findings.TICKS_WERE_INTERRUPTED
     yield kind("driver", remedy=remedy, node=here.node_id, age=here.driver_age_seconds, late=late)
     if queue is None:
         return
     remedy = ""
     if queue.problem:
-        kind = findings.BROKER_DOWN
+        age = here.driver_age_seconds
+        is_ticking = age is not None and age < TICKING_SECONDS
+        kind = findings.BROKER_NOT_NEEDED if is_ticking else findings.BROKER_DOWN
     elif is_blocked:
         kind = findings.WORKER_BUSY
     elif queue.consumers:

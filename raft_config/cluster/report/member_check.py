@@ -76,7 +76,9 @@ def check_condition(observed: Observation, facts: Facts, probes: Probes) -> Iter
     if facts.drained:
         yield findings.DRAINED(subject, node=node_id)
     if not (facts.may_lead or facts.halted_by) and not (is_self and probes.own_url):
-        yield findings.NOT_AT_OWN_URL(subject, node=node_id)
+        doctor_reaches_it = is_self and probes.is_own_url_known
+        remedy = findings.RESTART_THE_DRIVER if doctor_reaches_it else ""
+        yield findings.NOT_AT_OWN_URL(subject, remedy=remedy, node=node_id)
     if facts.write_fault:
         return  # a driver that waits for the database looks as if it had stopped
     if observed.is_alone:

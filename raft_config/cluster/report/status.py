@@ -110,6 +110,8 @@ def from_summary(node: Node, summary: NodeSummary) -> ClusterStatus:
         heard_seconds = max(0.0, now - state.role.heard_at)
     lateness_seconds = 0.0
     if summary.driven_at is not None:
+        # The version file has the driver's exact age, but a command may not have opened it yet.
+        version_file_of(node.config).follow(state.incarnation)
         lateness_seconds = _driver_lateness(node, now)
     members = tuple(
         _member_status(member, state, now, silence) for member in state.configuration.members

@@ -9,6 +9,7 @@ from django.utils.translation import gettext as _
 from ...cluster.report.doctor import examine_cluster
 from ...cluster.report.findings import LEADER
 from ...cluster.report.status import is_single_site
+from ...conf import ETCD
 from ...exceptions import noop
 from ...node.node import get_node
 from ..cli.command import TerminalCommand
@@ -26,7 +27,12 @@ class Command(TerminalCommand):
     requires_system_checks = ()
 
     def run(self, terminal: Terminal, options: Namespace) -> Exit:  # noqa: ARG002 - the same for every command
-        if is_single_site():
-            return report(terminal, examine_cluster(get_node()), only_in_json={LEADER.code})
-        terminal.notify(_("Asking all members ..."))
-        return report(terminal, examine_cluster(get_node()))
+        node = get_node()
+        if node.config.has_peers or node.config.engine == ETCD:
+            terminal.notify(_("Asking all members ..."))
+        findings = examine_cluster(node)
+        # In this order: `is_single_site` may query the database, which may have been found to hang.
+        has_leader = any(finding.code == LEADER.code for finding in findings)
+        if has_leader and is_single_site():
+            return report(terminal, findings, only_in_json={LEADER.code})
+        return report(terminal, findings)

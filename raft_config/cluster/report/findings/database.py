@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from typing import Final
 
@@ -10,6 +11,7 @@ from django.db import Error as DatabaseFailure
 
 from ....conf import RaftConfig
 from ....exceptions import noop
+from ....process.time_limits import OverdueError
 from ....storage.vendors import WriteFault
 from ....storage.write_faults import fault_in
 from ..finding_types import Finding, FindingType, error
@@ -76,6 +78,16 @@ DATABASE_AWAY: Final = error(
 """SQLite says `unable to open database file`. Pages keep showing the values that each process has
 already loaded. Do not give the node a new, empty database: the members would refuse it.
 """
+DATABASE_HANGS: Final = noop("Check the database's server, and the network between here and there.")
+NO_FREE_CONNECTION: Final = noop(
+    "The server is running, but allows no more connections. Close idle ones, or raise the limit: "
+    "max_connections, or that of the user or the database."
+)
+_CONNECTION_LIMIT: Final = re.compile(
+    r"too many (clients|connections)|connection slots|max_user_connections|max_client_conn",
+    re.IGNORECASE,
+)
+"""What PostgreSQL, MySQL and PgBouncer say. psycopg has no error code for a refused connection."""
 DATABASE_WITHOUT_TABLES: Final = error(
     "database-without-tables",
     noop("The database of node %(node)s lacks tables or columns of raft_config."),
@@ -147,7 +159,13 @@ def database_finding(config: RaftConfig, error: DatabaseFailure) -> Finding:
     """What an error of the node's own database means."""
     problem = str(error).partition("\n")[0]  # PostgreSQL adds further lines
     kind = DATABASE_FAULTS[fault_in(config.database, error)]
-    return kind("node", node=config.node_id, problem=problem, migrate=migrate_command(config))
+    remedy = ""
+    if isinstance(error, OverdueError):
+        remedy = DATABASE_HANGS
+    elif _CONNECTION_LIMIT.search(str(error)):
+        remedy = NO_FREE_CONNECTION
+    migrate = migrate_command(config)
+    return kind("node", remedy=remedy, node=config.node_id, problem=problem, migrate=migrate)
 
 
 def migrate_command(config: RaftConfig) -> str:

@@ -24,15 +24,23 @@ web process begins to drive with its first request: start the web server and get
 DRIVER_LATE: Final = warning(
     "driver-late",
     noop("The driver of node %(node)s was up to %(late)d ms late, which can cause an election."),
-    noop("Check what else keeps its machine busy."),
+    noop(
+        "After a restart, or an outage of Celery's broker or beat, this passes within a minute. "
+        "If it lasts, check what else keeps its machine busy."
+    ),
 )
-"""Other work on the same machine delays the heartbeats. It is also reported for half a minute after
-a restart, or an outage of etcd. If Celery drives the node, other tasks may occupy its worker:
-`raft_doctor` on that node then shows how to start one for the ticks.
+"""The driver has paused, or other work on the same machine delays it. An outage of etcd counts as a
+pause too. If Celery drives the node, other tasks may occupy its worker: `raft_doctor` on that node
+then shows how to start one for the ticks.
 """
 TICKS_NEED_A_WORKER: Final = noop(
     "Start a worker for its ticks alone: `celery -A PROJECT worker -Q raft.%(node)s -c 1 "
     "-n ticks.%(node)s`. Check what else keeps its machine busy."
+)
+TICKS_WERE_INTERRUPTED: Final = noop(
+    "After a restart, or an outage of Celery's broker or beat, this passes within a minute. "
+    "If it lasts, start a worker for its ticks alone: `celery -A PROJECT worker -Q raft.%(node)s "
+    "-c 1 -n ticks.%(node)s`."
 )
 SCHEDULE_NEEDS_DRIVER: Final = warning(
     "schedule-needs-driver",
@@ -67,12 +75,22 @@ QUEUE_NOT_NEEDED: Final = ok(
     "queue-not-needed",
     noop("No worker uses the queue %(queue)s: raft_node or raft_tick drives this node."),
 )
+BROKER_NOT_NEEDED: Final = ok(
+    "broker-not-needed",
+    noop(
+        "The Celery broker does not answer, but the driver is running: raft_node and raft_tick "
+        "need no broker."
+    ),
+)
 BROKER_DOWN: Final = error(
     "broker-down",
     noop("The Celery broker does not answer. %(problem)s"),
-    noop("Start it, or correct the broker URL of the Celery app."),
+    noop(
+        "Start it, restart it if it hangs, or correct the broker URL of the Celery app. Or start "
+        "`raft_node`, which needs no broker."
+    ),
 )
-"""The ticks of this node go through the broker. `raft_node` needs no broker."""
+"""If [your own Celery](celery.md) drives this node, its ticks go through the broker."""
 NO_WORKER: Final = error(
     "no-worker",
     noop("No Celery worker uses the queue %(queue)s; %(waiting)d ticks are waiting."),

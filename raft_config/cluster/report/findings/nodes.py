@@ -167,6 +167,11 @@ NOT_AT_OWN_URL: Final = warning(
     noop("Run `raft_doctor` on node %(node)s: it says why."),
 )
 """The other nodes may not reach it either. Do not stop the leader unless a third node can lead."""
+RESTART_THE_DRIVER: Final = noop(
+    "The URL answers this command, so the driver may still have an old secret or URL. Restart "
+    "`raft_node`, `raft_tick` or the Celery worker with the settings of the web server. If the "
+    "driver runs on another machine, check that it can reach the URL."
+)
 WAY_BACK: Final = ok("way-back", noop("Node %(node)s reaches this node at %(url)s."))
 NO_WAY_BACK: Final = error(
     "no-way-back",

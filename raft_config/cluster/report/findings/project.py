@@ -7,6 +7,7 @@ from typing import Final
 
 from ....exceptions import noop
 from ..finding_types import error, ok, warning
+from .database import DATABASE_HANGS
 
 UNREADABLE_VALUE: Final = warning(
     "unreadable-value",
@@ -49,6 +50,11 @@ MISSING_NAMES: Final = warning(
 """[Rules](conditions.md#conditions) use names, so renaming a group, a user or an attribute takes
 the value from them. Do not remove a name that exists on another node of the cluster.
 """
+NAMES_NOT_CHECKED: Final = replace(
+    MISSING_NAMES,
+    text=noop("The site's database does not answer, so the names in rules were not checked."),
+    remedy=DATABASE_HANGS,
+)
 OTHER_APPROVALS: Final = warning(
     "other-approvals",
     noop("Node %(node)s declares other settings with approval=True than this node."),
