@@ -105,7 +105,7 @@ def bounds() -> dict[str, str]:
     project = nox.project.load_toml("pyproject.toml")["project"]
     extras = project["optional-dependencies"].values()
     asked = [*project["dependencies"], *(requirement for extra in extras for requirement in extra)]
-    return dict(re.match(r"([\w.-]+)>=([\w.]+)", requirement).groups() for requirement in asked)
+    return dict(re.match(r"([\w.\[\]-]+)>=([\w.]+)", requirement).groups() for requirement in asked)
 
 
 def pinned(session: nox.Session, keep: Callable[[str], bool]) -> str:
