@@ -1,8 +1,9 @@
-"""The choices on the review page, if a change is ambiguous or would not last its whole period."""
+"""The choices on the review page, if a change is ambiguous, is cut short, or ends a roll-out."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from typing import Final, NamedTuple
 
@@ -11,8 +12,11 @@ from django.utils.translation import gettext as _
 from django.utils.translation import ngettext
 
 from .. import history
+from ..exceptions import InvalidCommandError
+from ..rollouts.changes import TAKE_BACK, plan_action
+from ..schema import label_of
 from ..state_machine import Value
-from ..writing.consequences import Consequence
+from ..writing.consequences import Consequence, ConsequenceKind
 from ..writing.overlaps import as_correction
 from ..writing.plan import ChangePlan
 from ..writing.schedule_changes import Replacement, utc_datetime
@@ -78,6 +82,28 @@ def interpretation_offers(
 
 
 def offers_for(preview: ChangePreview) -> list[Offer]:
+    """The alternatives to saving the change as it is."""
+    return [*_overlap_offers(preview), *_take_back_offers(preview)]
+
+
+def _take_back_offers(preview: ChangePreview) -> list[Offer]:
+    """An offer for each roll-out that the change would end now, leaving its share unguarded."""
+    if any(preview.period):
+        return []
+    offers = []
+    for consequence in preview.consequences:
+        if consequence.kind is not ConsequenceKind.ROLLOUT_ENDED:
+            continue
+        name = consequence.name
+        # The roll-out may be over by now, or only be scheduled.
+        with suppress(InvalidCommandError):
+            plan = plan_action(name, TAKE_BACK)
+            label = _("Take back the roll-out of %s instead") % label_of(name)
+            offers.append(Offer(f"take back {name}", label, plan))
+    return offers
+
+
+def _overlap_offers(preview: ChangePreview) -> list[Offer]:
     """The offers to start after a conflicting temporary value, or replace scheduled changes."""
     plan = preview.plan
     clashes = preview.clashes

@@ -127,7 +127,8 @@ def test_timeline_draws_both_rates_and_says_why_it_was_taken_back(editor):
 @pytest.mark.slow
 def test_other_change_says_that_it_ends_the_rollout(editor):
     rollouts.start("LIMIT", 20, [("50 %", "1h")])
-    assert "This change ends the roll-out of LIMIT" in text_of(editor.send(LIMIT, LIMIT="5"))
+    review = editor.send(LIMIT, 200, LIMIT="5")
+    assert "This change ends the roll-out of LIMIT" in text_of(editor.send_again(review))
     assert "Ended by another change." in editor.text(PAGE)
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from django.contrib.auth.models import Group, User
 
-from raft_config import Conditional, config, history
+from raft_config import Conditional, config, history, rollouts
 from raft_config.live.cache import latest
 from raft_config.schema import Setting
 
@@ -168,3 +168,31 @@ def test_button_that_removes_a_name_stays_beside_it_at_each_width(visit, declare
     for width in range(340, 640, 20):
         ada.page.set_viewport_size({"width": width, "height": 700})
         assert buttons.evaluate_all(tops) == names.evaluate_all(tops)
+
+
+def test_new_rule_stays_above_those_of_a_rollout_which_goes_on(visit, declare, axe):
+    declare(CHECKOUT=Setting(default=False))
+    Group.objects.create(name="Key accounts")
+    rollouts.start("CHECKOUT", True, [("staff", "1h"), ("10 %", "1d"), ("50 %", "1d")])
+    rollouts.next_step("CHECKOUT")
+    ada = visit()
+    ada.edit("name=CHECKOUT")
+    ada.page.get_by_text("Value and conditions").click()
+    ada.page.get_by_role("button", name="Add a rule").click()
+    row = ada.page.locator("[data-raft-rules] tr").first
+    row.get_by_label("Attribute").select_option(label="Key accounts")
+    row.get_by_role("button", name="Move down").click()
+    row.locator("[name^=then-]").uncheck()
+    assert axe(ada, "#content") == []
+    rollouts.next_step("CHECKOUT")
+    ada.press("Save")
+    exception = ("group is Key accounts", False)
+    assert latest().conditional["CHECKOUT"].cases == (exception, ("staff", True), ("50 %", True))
+
+    ada.edit("name=CHECKOUT")
+    ada.page.get_by_text("Value and conditions").click()
+    ada.page.get_by_label("Percent").fill("5")
+    ada.press("Save")
+    assert "The new value stays, without a guard, for staff and 5 %." in ada.text()
+    ada.press("Take back the roll-out of CHECKOUT instead")
+    assert latest().conditional["CHECKOUT"].cases == (exception,)

@@ -15,6 +15,7 @@ from ...schema import Conditional, Setting
 from ...schema.conditions import parse_condition
 from ...schema.conditions.named_users import names_users
 from ...state_machine import Value
+from ...writing.rollout_rules import RolloutRules
 from .condition_field import BLANK, IF, ConditionField, row_numbers, typed_condition
 from .inputs import field_of, is_untouched
 from .settings import RESET, VALUE, SettingsForm
@@ -35,6 +36,7 @@ class Rule:
     number: str
     condition: forms.BoundField
     value: forms.BoundField
+    belongs_to_rollout: bool = False
 
 
 class ConditionsForm(SettingsForm):
@@ -45,6 +47,8 @@ class ConditionsForm(SettingsForm):
     cases: list[tuple[str, Any]] | None = None
     """The submitted rules; None if any of them is invalid."""
     changes_rules = False
+    rollout_rules: RolloutRules | None = None
+    """The rules that the page showed, if the setting was in a roll-out."""
 
     def __init__(
         self,
@@ -69,7 +73,9 @@ class ConditionsForm(SettingsForm):
         sent_numbers = row_numbers(self.posted)
         self.has_rules = not self.is_bound or bool(sent_numbers) or HAS_RULES in self.posted
         # After a conflict, the inputs still belong to the page from before the conflict.
-        self.before = self._as_conditional(self.conflicting.get(name, self.seen[name]))
+        shown = self.conflicting.get(name, self.seen[name])
+        self.before = self._as_conditional(shown)
+        self.rollout_rules = RolloutRules.of(state_in(name, shown.text))
         cases = {str(number): case for number, case in enumerate(self.before.cases)}
         if self.is_bound:
             self.numbers = self._with_new_users_first(sent_numbers, cases)
@@ -127,7 +133,13 @@ class ConditionsForm(SettingsForm):
 
     @property
     def rules(self) -> list[Rule]:
-        return [Rule(number, self[IF + number], self[THEN + number]) for number in self.numbers]
+        own_cases = self.rollout_rules.own if self.rollout_rules else ()
+        rules = []
+        for number in self.numbers:
+            condition = self[IF + number]
+            is_own = (condition.initial, self.values[THEN + number]) in own_cases
+            rules.append(Rule(number, condition, self[THEN + number], is_own))
+        return rules
 
     @property
     def shows_rules(self) -> bool:
@@ -139,7 +151,7 @@ class ConditionsForm(SettingsForm):
         blank = forms.Form(use_required_attribute=False)
         blank.bound_field_class = self.bound_field_class
         blank.fields = self._row(BLANK, "", self.new_value)
-        return Rule(BLANK, *blank)
+        return Rule(BLANK, blank[IF + BLANK], blank[THEN + BLANK])
 
     def clean(self) -> dict[str, Any]:
         """An untouched input keeps its initial value exactly: parsing its text could change it."""
@@ -186,7 +198,27 @@ class ConditionsForm(SettingsForm):
 
     @property
     def conditional(self) -> Conditional | None:
-        """The submitted value with its rules; None if any part is invalid."""
+        """The submitted value with its rules; None if any part is invalid.
+
+        A roll-out's own rules come last, or they would override an exception. After a conflict they
+        are the current ones: "Yours" must not bring back a share that was taken back.
+        """
+        other_rules = self.other_rules
+        if self.rollout_rules is None or other_rules is None:
+            return self._as_submitted
+        seen = state_in(self.name, self.seen[self.name].text)
+        return self.rollout_rules.applied_to(seen, other_rules)
+
+    @property
+    def other_rules(self) -> list[tuple[str, Any]] | None:
+        """The submitted rules beside those of a roll-out; None unless that can go on with them."""
+        submitted = self._as_submitted
+        if self.rollout_rules is None or submitted is None:
+            return None
+        return self.rollout_rules.other_rules_in(submitted)
+
+    @property
+    def _as_submitted(self) -> Conditional | None:
         if self.cases is None or VALUE + self.name not in self.cleaned_data:
             return None
         return Conditional(self.cleaned_data[VALUE + self.name], self.cases)

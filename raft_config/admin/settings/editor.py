@@ -188,7 +188,7 @@ class Editor(SavingView):
         if is_reviewed and offer:
             return self.save(lambda: offer.plan, preview.plan.names, request_id)
         overtaken = self.form.changed_since_shown(preview.plan.names)
-        if overtaken:
+        if overtaken and not preview.plan.rollouts:  # such a plan is made for the current step
             return self._conflict(overtaken)
         return self._preview(
             preview, offers=[] if interpretations else offers, interpretations=interpretations

@@ -17,11 +17,14 @@ from ...history import records
 from ...history.states import current_states
 from ...history.timeline_text import timeline_in_words
 from ...live.explanation import Explanation, described_visitor, explain, explain_conditions
+from ...live.setting_state import state_in
 from ...schema import Conditional, display
 from ...schema.conditions import parse_condition
 from ...schema.conditions.localized import phrase
 from ...writing.advice import warnings_about
 from ...writing.command_builder import with_conditions
+from ...writing.plan import ChangePlan
+from ...writing.rollout_rules import RolloutRules
 from ...writing.rule_warnings import order_warnings, redundancy_warnings
 from ..base import PageAdmin
 from ..change_preview import WORDING
@@ -112,8 +115,8 @@ class SettingPage(Editor):
             context["answer"] = self._answer(visitor_form, conditional) if names_visitor else None
             if self.editable:
                 warnings = warnings_about(conditional, request.user)
+                warnings += order_warnings(self.name, conditional, WORDING)
                 if not row.details.rollout:
-                    warnings += order_warnings(self.name, conditional, WORDING)
                     warnings += redundancy_warnings(self.name, conditional, WORDING)
                 context |= vocabulary(request) | {"warnings": warnings, "is_tried": self.is_tried}
         recent_changes = records.recent(self.name, PAST_CHANGES)
@@ -126,6 +129,31 @@ class SettingPage(Editor):
             changes=list(applied_rows(recent_changes, request.user, plans)),
             **context,
         )
+
+    def _plan(self) -> tuple[ChangePlan, Period]:
+        plan, period = super()._plan()
+        if plan.values and not any(period):
+            plan = self._plan_within_rollout() or plan
+        return plan, period
+
+    def _plan_within_rollout(self) -> ChangePlan | None:
+        """The plan for an edit that lets a roll-out go on; None for any other edit."""
+        form = self.form
+        if not isinstance(form, ConditionsForm):
+            return None
+        other_rules = form.other_rules
+        if other_rules is None:
+            return None
+        seen = RolloutRules.of(state_in(self.name, form.seen[self.name].text))
+        current = RolloutRules.of(current_states([self.name], self.stored)[self.name])
+        if seen is None or current is None:
+            return None
+        # A step or a pause since the page was shown is no conflict, but another edit is one.
+        if seen.rollout.id != current.rollout.id or seen.rollout.before != current.rollout.before:
+            return None
+        if repr(other_rules) == repr(seen.other):  # only the roll-out's own rules were moved
+            return ChangePlan({})
+        return current.plan(other_rules, seen.absorbed)
 
     def _conflict(self, new_conflicts: Collection[str] = ()) -> HttpResponseBase:
         """If the user has not edited the end time, use that of the current temporary value."""

@@ -13,7 +13,7 @@ from django.utils.translation import gettext as _
 
 from ...history.comments import comment_in_words, translate_generated
 from ...live.rollout import Step
-from ...live.setting_state import SettingState, before_and_after
+from ...live.setting_state import SettingState, before_and_after, is_rule_edit
 from ...rollouts.guard import GuardOutcome
 from ...rollouts.progress import FINISHED, INTERRUPTED, STATES, TAKEN_BACK, RolloutStatus, status
 from ...schema.conditions import parse_condition
@@ -152,6 +152,9 @@ def _event(change: Record) -> str:
     """Describe a change for the roll-out's log. For steps and take-backs, the comment does."""
     before, after = before_and_after(change)
     comment = comment_in_words(change.note)
+    if is_rule_edit(before, after):
+        sentence = _("The other rules were edited.")
+        return f"{sentence} {comment}"
     if before.is_off == after.is_off:
         return comment or _("The setting was changed.")
     sentence = _("Switched off for everybody.") if after.is_off else _("Resumed.")

@@ -219,9 +219,15 @@
     function move(row, isUp) {
       const neighbour = isUp ? row.previousElementSibling : row.nextElementSibling;
       if (neighbour) row[isUp ? "after" : "before"](neighbour);
+      keepRolloutLast();
       movedByHand.add(row);
       announcePlace(row);
       notify(body);
+    }
+
+    /* As they will be saved: the rules of a roll-out must not override an exception. */
+    function keepRolloutLast() {
+      body.append(...body.querySelectorAll("[data-raft-rollout-rule]"));
     }
 
     function announcePlace(row) {
@@ -238,6 +244,7 @@
         const others = rows().filter((other) => other !== row);
         if (isFirst) row.after(...others);
         else row.before(...others);
+        keepRolloutLast();
         row.scrollIntoView({ block: "nearest" });
         announcePlace(row);
       });
@@ -259,6 +266,7 @@
       const row = addRow(lastNumber);
       enhanceRow(row);
       if (body.hasAttribute("data-raft-rules")) placeNewRule(row);
+      keepRolloutLast();
       row.querySelector("select").focus();
     });
 

@@ -1,0 +1,146 @@
+"""An editor changes a setting during its roll-out."""
+
+from __future__ import annotations
+
+import re
+
+import pytest
+
+from raft_config import Conditional, approvals, config, rollouts
+from raft_config.history.states import current_state
+from raft_config.schema import Setting
+
+from .conftest import LIMIT, ORDERS, changed, markup_of, moment, text_of
+
+GERMAN = ("language is de", 30)
+OUT = ("language is fr", 10)
+KEEP_OUT = {"if__2": "language is fr", "then__2": "10"}
+"""The first empty row, which is below the rule of the roll-out."""
+
+
+@pytest.fixture(autouse=True)
+def _running(configured):
+    config.LIMIT = Conditional(10, [GERMAN])
+    rollouts.start("LIMIT", 20, [("10 %", "1h"), ("50 %", "1h")])
+
+
+def result():
+    return rollouts.status("LIMIT").state, list(current_state("LIMIT").cases)
+
+
+def test_only_the_rule_of_the_rollout_is_marked(editor):
+    page = markup_of(editor.get(LIMIT))
+    assert re.findall(r'number="(\d)" data-raft-rollout-rule', page) == ["1"]
+
+
+@pytest.mark.parametrize(
+    ("typed", "other"),
+    [(KEEP_OUT, [GERMAN, OUT]), ({"then__0": "20"}, [("language is de", 20)]), ({"if__0": ""}, [])],
+)
+def test_other_rule_is_added_changed_or_removed(editor, typed, other):
+    said = text_of(editor.send(LIMIT, **typed))
+    assert "keeps its step" in said
+    assert "ends the roll-out" not in said
+    assert result() == ("running", [*other, ("10 %", 20)])
+    assert "The other rules were edited." in editor.text(LIMIT)
+    rollouts.take_back("LIMIT")
+    assert result() == ("taken back", other)
+
+
+def test_moving_the_rule_of_the_rollout_changes_nothing(editor):
+    swapped = {"if__0": "10 %", "then__0": "20", "if__1": "language is de", "then__1": "30"}
+    assert "Nothing was changed." in text_of(editor.send(LIMIT, **swapped))
+
+
+@pytest.mark.parametrize(
+    ("page", "typed", "share"),
+    [
+        (LIMIT, {"if__1": "15 %"}, "15 %"),
+        (LIMIT, {"if__1": "staff"}, "staff"),
+        (LIMIT, {"LIMIT": "5", **KEEP_OUT}, "10 %"),
+        (LIMIT, {"if__2": "5 %", "then__2": "40"}, "10 %"),
+        (ORDERS, {"LIMIT": "5"}, "10 %"),
+    ],
+)
+def test_change_that_would_end_it_says_who_keeps_the_value_and_offers_a_take_back(
+    editor, page, typed, share
+):
+    review = editor.send(page, 200, **typed)
+    assert f"The new value stays, without a guard, for {share}." in text_of(review)
+    assert "Take back the roll-out of LIMIT instead" in text_of(review)
+    editor.send_again(review, _offer="take back LIMIT")
+    assert (result(), config.LIMIT) == (("taken back", [GERMAN]), 10)
+
+
+def test_temporary_edit_interrupts_it(editor):
+    editor.send(LIMIT, expires_at=moment(days=1), **KEEP_OUT)
+    assert result() == ("interrupted", [GERMAN, OUT, ("10 %", 20)])
+
+
+def test_step_during_the_edit_is_no_conflict_and_a_double_click_does_no_harm(editor):
+    form = changed(editor.form(LIMIT), **KEEP_OUT)
+    rollouts.next_step("LIMIT")
+    review = editor.post(LIMIT, form | {"_preview": "1"}, 200)
+    for _click in range(2):
+        editor.send_again(review)
+    assert result() == ("running", [GERMAN, OUT, ("50 %", 20)])
+
+
+def test_rule_that_becomes_a_step_during_the_edit_is_kept_once(editor):
+    config.LIMIT = Conditional(10, {"staff": 20})
+    rollouts.start("LIMIT", 20, [("10 %", "1h"), ("staff", "1h")])
+    form = changed(editor.form(LIMIT), **KEEP_OUT)
+    rollouts.next_step("LIMIT")
+    editor.post(LIMIT, form)
+    assert result() == ("running", [OUT, ("staff", 20), ("10 %", 20)])
+    rollouts.take_back("LIMIT")
+    assert result() == ("taken back", [("staff", 20), OUT])
+
+
+@pytest.mark.parametrize(("choice", "other"), [("mine", [GERMAN, OUT]), ("theirs", [])])
+def test_edit_by_a_colleague_is_a_conflict_that_keeps_the_current_step(editor, choice, other):
+    form = changed(editor.form(LIMIT), **KEEP_OUT)
+    editor.send(LIMIT, if__0="")
+    rollouts.next_step("LIMIT")
+    editor.send_again(editor.post(LIMIT, form, 409), choice__LIMIT=choice)
+    assert result() == ("running", [*other, ("50 %", 20)])
+
+
+def test_another_rollout_during_the_edit_is_a_conflict(editor):
+    form = changed(editor.form(LIMIT), **KEEP_OUT)
+    rollouts.take_back("LIMIT")
+    rollouts.start("LIMIT", 40, [("5 %", "1h")])
+    editor.post(LIMIT, form, 409)
+
+
+@pytest.mark.parametrize(("end", "value"), [(rollouts.take_back, 10), (rollouts.next_step, 20)])
+def test_end_during_the_edit_is_not_undone_by_choosing_yours(editor, end, value):
+    rollouts.next_step("LIMIT")
+    form = changed(editor.form(LIMIT), **KEEP_OUT)
+    end("LIMIT")
+    editor.send_again(editor.post(LIMIT, form, 409), choice__LIMIT="mine")
+    assert current_state("LIMIT").given == Conditional(value, [GERMAN, OUT])
+
+
+@pytest.mark.slow
+def test_edit_needs_its_approval_but_the_offered_take_back_does_not(
+    editor, settings, django_user_model
+):
+    settings.RAFT_CONFIG = settings.RAFT_CONFIG | {
+        "SETTINGS": {"LIMIT": Setting(10, approval=True)}
+    }
+    editor.send_again(editor.send(LIMIT, 200, **KEEP_OUT), comment="They asked")
+    assert result() == ("running", [GERMAN, ("10 %", 20)])
+    (request,) = approvals.open_requests()
+    approvals.approve(request.number, user=django_user_model.objects.create_superuser("bob"))
+    assert result() == ("running", [GERMAN, OUT, ("10 %", 20)])
+    review = editor.send(LIMIT, 200, LIMIT="5")
+    editor.send_again(review, _offer="take back LIMIT", comment="It fails")
+    assert result() == ("taken back", [GERMAN, OUT])
+
+
+def test_page_says_who_keeps_the_value_after_a_take_back(editor):
+    editor.send(LIMIT, if__2="staff", then__2="20")
+    rollouts.take_back("LIMIT")
+    note = "</strong></p><p>The new value stays, without a guard, for staff.</p>"
+    assert note in markup_of(editor.get(LIMIT))
