@@ -60,7 +60,9 @@ class ClaimingVisitor(FlagVisitor):
     @property
     def visitor_id(self) -> str:
         # A logged-in user is in the same share as on the site's pages, with any targeting key.
-        return str(self.attribute("user") or self._claimed_key or super().visitor_id)
+        if self._claimed_key and not self.attribute("authenticated"):
+            return str(self._claimed_key)
+        return super().visitor_id
 
     def attribute(self, name: str) -> Any:
         value = super().attribute(name)

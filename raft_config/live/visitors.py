@@ -8,11 +8,13 @@ queried only on a page that reads a condition on groups. Attributes and values a
 the user changes.
 """
 
+# ruff: noqa: SLF001 - a nested visitor shares the private state of its outer one
+
 from __future__ import annotations
 
 import logging
 import secrets
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager, suppress
 from contextvars import ContextVar
 from functools import cache
@@ -36,6 +38,7 @@ from ..schema.resolution import declared_salt
 from .attributes import (
     ATTRIBUTES,
     USER_ATTRIBUTES,
+    Result,
     attributes_from,
     evaluated,
     language_spellings,
@@ -51,6 +54,11 @@ logger = logging.getLogger("raft_config")
 
 VISITOR_COOKIE: Final = "raft_config_visitor"
 """The cookie with an anonymous visitor's id. It is set when a share first needs that id."""
+
+MAX_CHAIN: Final = 5
+"""How many settings may depend on each other in a row, through the project's attributes."""
+
+_PLAIN_TYPES: Final = frozenset({str, int, bool, type(None)})
 
 _logged: Final = OngoingProblems()
 _read_without_visitor: Final[dict[str, Conditional]] = {}
@@ -79,6 +87,8 @@ class Visitor:
     _uses_project = False
     """Whether an attribute in `_attributes` or `_values` needed a function of the project."""
     _fingerprint: Fingerprint | None = None
+    _depth = 0
+    """How many other reads are waiting for this visitor's; see `_NestedVisitor`."""
 
     def __init__(
         self, request: HttpRequest | None = None, *, user: Any = None, **known: Any
@@ -141,7 +151,7 @@ class Visitor:
         return self._decide(name, conditional, salt)
 
     def _decide(self, name: str, conditional: Conditional, salt: str = "") -> tuple[str, Any]:
-        # The code that looks up an attribute may itself read settings, and must not recurse.
+        # The code that loads the user may itself read settings, and must not recurse.
         token = current_visitor.set(None)
         try:
             return conditional.case_for(self, conditional.salt or salt or declared_salt(name))
@@ -216,7 +226,10 @@ class Visitor:
             and (get_config().context or is_only_named)
         ):
             self.unavailable |= {name}
-        return query(evaluated, attributes.get(name))
+        attribute = attributes.get(name)
+        if type(attribute) in _PLAIN_TYPES:  # for speed
+            return attribute
+        return _NestedVisitor(self).call(query, evaluated, attribute)
 
     @property
     def _user(self) -> Any:
@@ -235,9 +248,12 @@ class Visitor:
     def visitor_id(self) -> str:
         """An id that is the same on every node; "" without a user and a request."""
         self.was_identified = True
-        # Not the primary key: each node has its own database, and numbers its users itself.
+        # Prefer the name: each node has its own database, and numbers its users itself.
         if username := self.attribute("user"):
             return str(username)
+        primary_key = getattr(self._logged_in, "pk", None)
+        if primary_key is not None:  # the user of a stateless token has no name
+            return str(primary_key)
         if self._request is None:
             return ""
         if cookie := self._request.COOKIES.get(VISITOR_COOKIE, ""):
@@ -264,16 +280,75 @@ class Visitor:
     def _project_attributes(self) -> Mapping[str, Any]:
         """Return the attributes from CONTEXT and USER_CONTEXT. The latter takes precedence."""
         if self._project_cache is None:
-            from .api_requests import with_api_attributes  # noqa: PLC0415 - few sites need it
-
-            config = get_config()
-            attributes = attributes_from(
-                config.context, "CONTEXT", with_api_attributes(self._request)
-            )
-            if config.user_context is not None:
-                attributes |= attributes_from(config.user_context, "USER_CONTEXT", self._logged_in)
-            self._project_cache = attributes
+            nested = _NestedVisitor(self)
+            self._project_cache = nested.call(self._call_context)
+            nested.check_values()
         return self._project_cache
+
+    def _call_context(self) -> dict[str, Any]:
+        from .api_requests import with_api_attributes  # noqa: PLC0415 - few sites need it
+
+        config = get_config()
+        attributes = attributes_from(config.context, "CONTEXT", with_api_attributes(self._request))
+        if config.user_context is not None:
+            attributes |= attributes_from(config.user_context, "USER_CONTEXT", self._logged_in)
+        return attributes
+
+
+class _NestedVisitor(Visitor):
+    """The same visitor as `outer`, for the settings that the project's attributes read.
+
+    If CONTEXT reads a setting whose rules need CONTEXT, it is called a second time. In that call
+    all settings have their base value, which ends the recursion. Its attributes may therefore be
+    wrong, so they are kept here, and never reach `outer`.
+    """
+
+    def __init__(self, outer: Visitor) -> None:
+        super().__init__(outer._request)
+        self._outer = outer
+        self._given_user = self._cached_user = outer._user
+        self._known = outer._known
+        self._project_cache = outer._project_cache
+        self._depth = outer._depth + 1
+        self._is_in_second_call = outer._depth > 0 and outer._project_cache is None
+        self._reads: dict[str, tuple[Conditional, Any]] = {}
+
+    def call(self, function: Callable[..., Result], *arguments: Any) -> Result:
+        """Call the project's code with this as the current visitor."""
+        token = current_visitor.set(self)
+        try:
+            return function(*arguments)
+        finally:
+            current_visitor.reset(token)
+
+    def value_of(self, name: str, conditional: Conditional) -> Any:
+        if self._is_in_second_call:
+            return conditional.value
+        if self._depth >= MAX_CHAIN:
+            _log_ignored_rules(name)
+            return conditional.value
+        _condition, value = self._decide(name, conditional)
+        self._reads[name] = (conditional, value)
+        return value
+
+    def check_values(self) -> None:
+        """Warn of each value that differs, now that `outer` has its real attributes."""
+        for name, (conditional, value) in self._reads.items():
+            if _NestedVisitor(self._outer).value_of(name, conditional) != value:
+                _log_ignored_rules(name)
+
+    def attribute(self, name: str) -> Any:
+        is_built_in = name in (*ATTRIBUTES, WAFFLE_COOKIE) and name != NODE
+        if is_built_in or self.is_given(name):
+            return self._outer.attribute(name)
+        return self._find(name)
+
+    @property
+    def visitor_id(self) -> str:
+        return self._outer.visitor_id
+
+    def served(self) -> RequestVisitor | None:
+        return self._outer.served()
 
 
 class CountedRequest(Protocol):
@@ -328,7 +403,7 @@ def example_attributes() -> dict[str, Any] | None:
         model = user_model()
         if model is None:
             return None
-        users = model._default_manager  # noqa: SLF001
+        users = model._default_manager
         user = users.first() or users.model()
     request_attributes = _examples_from(config.context, "CONTEXT", _dummy_request())
     user_attributes = _examples_from(config.user_context, "USER_CONTEXT", user)
@@ -397,7 +472,10 @@ def visitor_of(request: Any) -> Visitor:
     if is_api_request(request):
         authenticate(request)  # until then, the Django request lacks a token-authenticated user
     served = served_visitor()
-    return served if served and served.has_sent(request) else Visitor(request)
+    if not (served and served.has_sent(request)):
+        return Visitor(request)
+    current = current_visitor.get()
+    return current if isinstance(current, _NestedVisitor) else served
 
 
 @contextmanager
@@ -478,6 +556,16 @@ def _request_only_attributes(conditional: Conditional) -> frozenset[str]:
     if get_config().context is None:
         return tested & {"site"}
     return (tested & {"site"}) | (tested - {*ATTRIBUTES, SHARE, WAFFLE_COOKIE})
+
+
+def _log_ignored_rules(name: str) -> None:
+    if _logged.begins(f"{name} is nested"):
+        logger.warning(
+            "The rules of %(name)s cannot be applied where CONTEXT or USER_CONTEXT reads it. "
+            "Return it as `lambda: config.%(name)s`, and check that the settings which depend on "
+            "each other form no circle, and no chain of more than %(limit)d.",
+            {"name": name, "limit": MAX_CHAIN},
+        )
 
 
 def _log_unavailable(name: str, attributes: frozenset[str]) -> None:

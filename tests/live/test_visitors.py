@@ -18,6 +18,7 @@ from raft_config import Conditional, Setting, config
 from raft_config.exceptions import InvalidCommandError
 from raft_config.live.explanation import described_visitor, explain, explain_conditions
 from raft_config.live.visitors import Visitor, attribute_names, check_attributes, visiting
+from raft_config.ofrep import ClaimingVisitor
 from raft_config.testing import override_config
 
 from ..support.single_node import store
@@ -60,6 +61,16 @@ def test_language_has_its_other_spellings():
 def test_user_without_groups_is_in_none():
     user = SimpleNamespace(pk=1, is_authenticated=True)
     assert Visitor(None, user=user).attribute("group") == []
+
+
+@pytest.mark.parametrize(
+    ("username", "pk", "expected"), [("ada", 7, "ada"), ("", 7, "7"), ("", None, "cookie")]
+)
+def test_only_a_user_without_a_name_is_identified_by_the_primary_key(username, pk, expected):
+    user = User(username=username, pk=pk)
+    request = request_of(user=user, COOKIES={"raft_config_visitor": "cookie"})
+    assert Visitor(request).visitor_id == expected
+    assert ClaimingVisitor("a targeting key", {}, Visitor(request)).visitor_id == expected
 
 
 def test_user_who_is_not_logged_in_is_no_staff():
