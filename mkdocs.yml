@@ -44,6 +44,7 @@ nav:
       - attributes.md
       - flagged-views.md
       - switch-off.md
+      - flag-recipes.md
       - rollouts.md
       - approval.md
       - notifications.md
