@@ -203,6 +203,18 @@ def test_template_of_the_page_shows_the_setting_twice() -> None:
         assert Template(text).render(Context(context)).count("Corner shop") == 2
 
 
+@pytest.mark.slow
+@pytest.mark.django_db(transaction=True)
+def test_template_of_the_page_shows_the_logo_once_there_is_one(tmp_path: Path) -> None:
+    (text,) = [text for _, language, text in blocks("docs/files.md") if language == "html+django"]
+    declared = {"LOGO": Setting(None, type="image")}
+    given = {"SETTINGS": declared, "VERSION_FILE": str(tmp_path / "version")}
+    with override_settings(RAFT_CONFIG=given):
+        assert Template(text).render(Context()).strip() == ""
+        config.set("LOGO", ROOT / "docs/images/conflict.png")
+        assert Template(text).render(Context()).strip() == f'<img src="{config.LOGO.url}" alt="">'
+
+
 @pytest.mark.usefixtures("node")
 def test_snippet_of_the_page_gives_a_health_page() -> None:
     urls = ModuleType("urls")
@@ -237,6 +249,7 @@ RUN_HERE = {
     *((page, "python") for page in (*PAGES, *PAGES_ABOUT_THE_PROJECT)),
     *(("docs/using.md", "html+django"), ("docs/benchmarks.md", "python")),
     *((page, "console") for page in PAGES_ABOUT_THE_PROJECT),
+    ("docs/files.md", "html+django"),
     ("docs/health.md", "python"),
     ("docs/leader-tasks.md", "python"),
     *(("docs/state-machines.md", "python"), ("docs/cluster.md", "python")),
