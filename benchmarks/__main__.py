@@ -11,6 +11,7 @@ MEASUREMENTS = (
     *("request --rounds 50", "start --starts 9", "admin --saves 5", "reach --changes 9"),
     *("beside.engine --rounds 2", "many_settings --repeat 3"),
     *("failover --when resting --kills 2", "failover --when unasked --kills 1", "idle"),
+    "own_celery",
     # Without these arguments, the old sites take half an hour or more, and 15 GB of disk.
     "growth --sites list --nodes 3 --changes 700",
 )
