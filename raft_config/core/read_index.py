@@ -17,7 +17,7 @@ from collections.abc import Callable
 
 from ..exceptions import NotLeaderError
 from .fencing import is_known_database, refusal_of, require_saves
-from .messages import Envelope, RequestTerm, RequestTermResponse
+from .messages import Envelope, Message, RequestTerm, RequestTermResponse
 from .state import Leader, NodeState
 from .step_context import StepContext, envelope_from
 
@@ -76,15 +76,19 @@ class ReadRound:
         return -contact_at, node_id
 
     def handle_response(self, envelope: Envelope) -> None:
-        """Count a response. It may be late, repeated or from an unknown database."""
+        """Count a response. It may be repeated, for another round, or from an unknown database."""
         if refusal_of(self.state, envelope) or not is_known_database(self.state, envelope):
             return
         known = envelope.saves.get(self.state.incarnation, 0)
         self.known_saves = max(self.known_saves, known)
         if envelope.message.term > self.state.current_term:
             self.is_deposed = True
-        else:
+        elif self._is_answer(envelope.message):
             self._confirmed_by.add(envelope.sender)
+
+    def _is_answer(self, message: Message) -> bool:
+        """Only an answer to this round proves the sender's term after the reads began."""
+        return isinstance(message, RequestTermResponse) and message.read_id == self.read_id
 
     def require_known_saves(self, load: Callable[[], NodeState]) -> None:
         """Raise RolledBackError if our database is an older copy, which may lack some writes.

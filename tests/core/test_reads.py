@@ -47,6 +47,14 @@ def test_read_is_confirmed_by_a_majority_that_knows_no_later_term():
     assert found.is_confirmed
 
 
+@pytest.mark.parametrize("message", [RequestTermResponse(2, "earlier"), RequestTerm(2, "r")])
+def test_only_an_answer_to_this_round_confirms_it(message):
+    """The sender may have voted for another leader since it answered an earlier round."""
+    found = read(boss())
+    found.handle_response(envelope("b", "a", message))
+    assert not found.is_confirmed
+
+
 def test_answer_of_an_earlier_term_counts():
     """Who has not heard of this leader yet has not voted for a later one either."""
     found = read(boss())
