@@ -115,10 +115,19 @@ def handle_install_snapshot_response(
             snapshot=None,
             awaiting_deadline=0.0,
         )
-    elif transfer is not None and message.digest == transfer.meta.digest:
+    elif transfer is not None and _asks_for_another_chunk(message, transfer):
         transfer = replace(transfer, offset=message.next_offset)
         progress = replace(progress, snapshot=transfer, awaiting_deadline=0.0)
     context.set_progress(sender, progress)
+
+
+def _asks_for_another_chunk(message: InstallSnapshotResponse, transfer: SnapshotTransfer) -> bool:
+    """Whether the peer needs a chunk of this snapshot other than the one that is under way.
+
+    A chunk that was sent twice gets two replies. If both released the next chunk, every further
+    chunk would be sent twice too.
+    """
+    return message.digest == transfer.meta.digest and message.next_offset != transfer.offset
 
 
 # -- the follower's side
