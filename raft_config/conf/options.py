@@ -131,7 +131,8 @@ class RaftConfig:
     """The time between two starts of the Celery task that drives the node. `raft_node` takes ten
     times this."""
     rpc_timeout_seconds: float = RaftSettings().election_timeout_seconds
-    """How long a node waits for the answer of a peer; by default the election timeout."""
+    """How long a node waits for the answer of a peer; by default the election timeout. Entries and
+    snapshots get one more second for each 62.5 kB."""
     write_timeout_seconds: float = 5.0
     """How long a change waits until it is in force on this node."""
     max_clock_skew_seconds: float = 30.0

@@ -7,6 +7,10 @@ Messages that nobody is waiting for are delayed by HELD_SECONDS (`core.coalescin
 writes follow each other, the next append also tells the peer about the last commit, and the next
 proposal is stepped together with the reply of the slower peer. That saves half the messages and
 half the transactions of a write.
+
+The core repeats a message that is not answered soon, because it cannot tell a lost message from a
+slow one. Copies of a large message would fill a slow link, and none would arrive. So each process
+sends a peer only one large message at a time.
 """
 
 from __future__ import annotations
@@ -17,12 +21,13 @@ import threading
 import time
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
+from contextlib import contextmanager, suppress
+from dataclasses import replace
 from typing import Protocol
 
 from django.db import connections
 
-from ..core.coalescing import may_be_sent_later, supersedes
+from ..core.coalescing import as_heartbeat, is_large, may_be_sent_later, supersedes
 from ..core.messages import AppendEntries, Envelope, InstallSnapshot
 from ..exceptions import PeerError, PeerRejectedError
 from ..process.threads import start_thread
@@ -90,6 +95,8 @@ class PeerDispatcher:
         """Guards everything below; notified when there may be work for the stepper."""
         self._pools: dict[str, ThreadPoolExecutor] = {}
         self._under_way: dict[str, int] = {}
+        self._receiving_large: set[str] = set()
+        """The peers to which a large message is under way."""
         self._held: dict[str, tuple[Envelope, str]] = {}
         self._held_at = 0.0
         self._replies: list[Envelope] = []
@@ -173,13 +180,14 @@ class PeerDispatcher:
         """Send a message and keep its reply; runs in a thread of the peer's pool."""
         peer = envelope.recipient
         try:
-            reply = self._transport.send(envelope, base_url)
+            with self._one_large_at_a_time(envelope) as sent:
+                reply = self._transport.send(sent, base_url)
         except PeerError as error:
             self._on_failure(peer, base_url)
-            self._note_failure(envelope, error)
+            self._note_failure(sent, error)
         else:
             # A proxy that refuses large messages still passes heartbeats.
-            self._refused -= {(peer, False), (peer, _has_data(envelope))}
+            self._refused -= {(peer, False), (peer, _has_data(sent))}
             if self._intercept(reply):
                 return
             with self._changed:
@@ -191,6 +199,26 @@ class PeerDispatcher:
         finally:
             with self._changed:
                 self._under_way[peer] = max(0, self._under_way[peer] - 1)
+
+    @contextmanager
+    def _one_large_at_a_time(self, envelope: Envelope) -> Iterator[Envelope]:
+        """Yield what to send: the message, or a heartbeat in place of a second large one."""
+        peer = envelope.recipient
+        message = envelope.message
+        if not is_large(message):
+            yield envelope
+            return
+        with self._changed:
+            is_second = peer in self._receiving_large
+            self._receiving_large.add(peer)
+        if is_second:
+            yield replace(envelope, message=as_heartbeat(message))
+            return
+        try:
+            yield envelope
+        finally:
+            with self._changed:
+                self._receiving_large.remove(peer)
 
     def _note_failure(self, envelope: Envelope, error: PeerError) -> None:
         """Log a refusal once, because an operator has to act. The status reports silent peers."""

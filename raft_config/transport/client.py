@@ -54,6 +54,8 @@ MAX_SESSIONS: Final = 256
 """The maximum per process. Beyond it, the least recently used session is closed."""
 MAX_SHOWN: Final = 300
 """How many characters of an unsigned reply an error shows: enough for any refusal by a node."""
+SLOWEST_BYTES_PER_SECOND: Final = 62_500
+"""A message gets the time that it needs at 0.5 Mbit/s. Several processes may share a link."""
 
 _LONG: Final = ("fetch", "describe", "declarations")
 """The calls whose replies may exceed MAX_REPLY_BYTES: they list entries, counts or names."""
@@ -107,13 +109,15 @@ class HttpTransport:
         """By base URL; the most recently used one comes last."""
 
     def send(self, envelope: Envelope, base_url: str) -> Envelope:
-        """Send a Raft message, and return the reply.
+        """Send a Raft message, and return the reply. A large message gets more time.
 
         Raises PeerUnavailableError or PeerRejectedError.
         """
         peer = envelope.recipient
         body = encode_envelope(envelope)
-        status, content = self._call(peer, base_url, "raft", body, self.timeout_seconds)
+        # Buffers and proxies accept a body at once, so its upload may delay only the reply.
+        seconds = self.timeout_seconds + _upload_seconds(body)
+        status, content = self._call(peer, base_url, "raft", body, seconds)
         if status != HTTPStatus.OK:
             raise errors.peer_error(peer, status, content)
         try:
@@ -218,7 +222,14 @@ class HttpTransport:
         if language:
             headers["Accept-Language"] = language  # the answer is a message for the operator
         try:
-            response = sessions.post(self._session(base_url), url, body, headers, timeout_seconds)
+            response = sessions.post(
+                self._session(base_url),
+                url,
+                body,
+                headers,
+                timeout_seconds,
+                upload_seconds=_upload_seconds(body),
+            )
         except sessions.SEND_ERRORS as error:
             raise _failure(self.signer.node_id, url, error) from error
         try:
@@ -246,6 +257,10 @@ class HttpTransport:
                 least_recent_url = next(iter(self._sessions))
                 self._sessions.pop(least_recent_url).close()
             return session
+
+
+def _upload_seconds(body: bytes) -> int:
+    return len(body) // SLOWEST_BYTES_PER_SECOND
 
 
 def _failure(own_id: str, url: str, error: Exception) -> PeerError:

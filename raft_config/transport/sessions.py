@@ -151,20 +151,24 @@ def post(
     headers: Mapping[str, str],
     timeout_seconds: float,
     *,
+    upload_seconds: float = 0.0,
     verify: str | None = None,
     cert: str | tuple[str, str] | None = None,
 ) -> Response:
     """Send one POST; return the response with its body unread. Raises one of SEND_ERRORS.
 
-    `timeout_seconds` limits each wait for the peer.
+    `timeout_seconds` limits each wait for the peer. `upload_seconds` is how much of that the body
+    may need on a slow link.
     """
+    # urllib3 applies the timeout for connecting to sending the body too.
+    send_seconds = min(CONNECT_TIMEOUT_SECONDS + upload_seconds, timeout_seconds)
     own_hooks = session.hooks.get("response") or []
     hooks = [own_hooks] if callable(own_hooks) else own_hooks
     return session.post(
         url,
         data=body,
         headers={"Accept-Encoding": "identity", "Content-Type": "application/json", **headers},
-        timeout=(min(CONNECT_TIMEOUT_SECONDS, timeout_seconds), timeout_seconds),
+        timeout=(send_seconds, timeout_seconds),
         allow_redirects=False,
         stream=True,
         # Explicit, because REQUESTS_CA_BUNDLE would override the session's own.

@@ -5,6 +5,9 @@ from dataclasses import replace
 import pytest
 
 from raft_config.core.coalescing import (
+    LARGE_BYTES,
+    as_heartbeat,
+    is_large,
     may_be_sent_later,
     may_be_stepped_later,
     supersedes,
@@ -13,6 +16,7 @@ from raft_config.core.log import Entry
 from raft_config.core.messages import (
     AppendEntries,
     AppendEntriesResponse,
+    InstallSnapshot,
     RequestTerm,
     RequestTermResponse,
     RequestVote,
@@ -20,6 +24,8 @@ from raft_config.core.messages import (
     TimeoutNow,
 )
 from raft_config.core.state import Follower, Leader, NodeState
+
+from .build import members, snapshot_meta
 
 NEWS = AppendEntries(2, 5, 2, (), 5)
 APPEND = AppendEntries(2, 5, 2, (Entry(6, 2, b"x"),), 5)
@@ -78,3 +84,22 @@ def test_reply_of_the_slower_peer_may_be_stepped_later():
 )
 def test_reply_that_may_bring_something_on_is_stepped_at_once(reply, state):
     assert not may_be_stepped_later(reply, state)
+
+
+def chunk(size):
+    data = bytes(size)
+    return InstallSnapshot(2, snapshot_meta(5, 2, data, members("abc")), 0, data)
+
+
+def test_message_is_large_by_the_sum_of_its_data():
+    half = Entry(6, 2, bytes(LARGE_BYTES // 2 + 1))
+    assert not is_large(replace(APPEND, entries=(half,)))
+    assert is_large(replace(APPEND, entries=(half, replace(half, index=7))))
+    assert not is_large(chunk(LARGE_BYTES))
+    assert is_large(chunk(LARGE_BYTES + 1))
+    assert not is_large(TimeoutNow(2))
+
+
+def test_heartbeat_in_place_of_a_message_claims_none_of_its_data():
+    assert as_heartbeat(APPEND) == NEWS
+    assert as_heartbeat(chunk(10)) == AppendEntries(2, 0, 0, (), 5)

@@ -9,6 +9,7 @@ import pytest
 from django.db import OperationalError
 
 from raft_config.core import messages
+from raft_config.core.coalescing import LARGE_BYTES
 from raft_config.core.log import Entry
 from raft_config.core.messages import Envelope
 from raft_config.exceptions import PeerRejectedError, PeerUnavailableError
@@ -21,6 +22,7 @@ WAIT_SECONDS = 20.0
 
 
 ENTRIES = (Entry(1, 1, b"x"),)
+LARGE = (Entry(1, 1, bytes(2 * LARGE_BYTES)),)
 
 
 def append(recipient="b", index=0, *, entries=ENTRIES, commit=0):
@@ -440,3 +442,30 @@ def test_proposals_that_replace_nothing_do_not_hold_a_heartbeat_for_ever(dispatc
     while not network.messages and time.monotonic() < deadline:
         dispatcher.take_replies()
     assert network.messages == [heartbeat().message]
+
+
+def test_peer_gets_heartbeats_while_a_large_message_is_under_way(dispatcher, network, stepped):
+    def entries_sent(envelope):
+        count = len(network.messages)
+        dispatcher.post(envelope, "http://peer")
+        eventually(lambda: len(network.messages) > count)
+        return network.messages[-1].entries
+
+    released = network.hold("b")
+    assert entries_sent(append("b", entries=LARGE)) == LARGE
+    assert entries_sent(append("b", entries=LARGE)) == ()
+    assert entries_sent(append("b")) == ENTRIES
+    assert entries_sent(append("c", entries=LARGE)) == LARGE
+    released.set()
+    eventually(lambda: len(stepped) == 4)
+    assert entries_sent(append("b", entries=LARGE)) == LARGE
+
+
+def test_large_message_is_sent_again_as_soon_as_it_has_failed(dispatcher, network, stepped):
+    network.errors["b"] = PeerRejectedError("too large")
+    dispatcher.post(append(entries=LARGE), "http://b")
+    eventually(lambda: list(dispatcher.refusals()))
+    network.errors.clear()
+    dispatcher.post(append(entries=LARGE), "http://b")
+    eventually(lambda: stepped)
+    assert [message.entries for message in network.messages] == [LARGE, LARGE]

@@ -7,8 +7,10 @@ import re
 import socket
 import threading
 import time
+from dataclasses import replace
 
 import pytest
+import requests
 from django.utils import translation
 
 from raft_config.core import messages
@@ -658,3 +660,22 @@ def test_secrets_are_not_blamed_for_a_proxy_that_changes_a_header(transport, hea
     with pytest.raises(PeerRejectedError, match="proxy") as caught:
         send(transport, plain(*errors.reply_for(refusal.value)))
     assert "SECRETS" not in str(caught.value)
+
+
+def test_time_limit_grows_with_the_message_but_not_beyond_the_deadline_of_a_call():
+    limits = []
+
+    class Session(requests.Session):
+        def post(self, _url, *, timeout, **_options):
+            limits.append(timeout)
+            raise requests.ConnectionError
+
+    transport = HttpTransport(signer(), timeout_seconds=2, make_session=Session)
+    for size in (1, 500_000):
+        message = messages.AppendEntries(1, 0, 0, (Entry(1, 1, bytes(size)),), 0)
+        with pytest.raises(PeerUnavailableError):
+            transport.send(replace(REQUEST, message=message), "http://b.test")
+        with pytest.raises(PeerUnavailableError):
+            transport.call("b", "http://b.test", "propose", {"commands": [bytes(size)]}, 5)
+    # The seconds for connecting and sending, and those for the reply.
+    assert limits == [(1, 2), (1, 5), (11, 12), (5, 5)]
