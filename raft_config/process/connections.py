@@ -7,7 +7,7 @@ site.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import ExitStack, contextmanager, suppress
 from typing import Any, Final
 from weakref import WeakSet
@@ -89,20 +89,47 @@ def new_connection(alias: str) -> BaseDatabaseWrapper:
     """
     entry = connections.settings[alias]
     backend = load_backend(entry["ENGINE"]).DatabaseWrapper
-    options: dict[str, Any] = dict(entry["OPTIONS"])
-    pool = options.pop("pool", None)
-    if any(_is_pool(base.__module__) for base in backend.__mro__):
+    is_pooling = any(_is_pool(base.__module__) for base in backend.__mro__)
+    if is_pooling:
         backend = next(filter(is_stock, backend.__mro__))
-        # Options such as MAX_CONNS are the pool's, and the driver would refuse them.
-        options = {name: value for name, value in options.items() if not name.isupper()}
     connection: BaseDatabaseWrapper = backend({**entry, "AUTOCOMMIT": True}, alias)
     own_options = vendor_class(connection)(connection).options_for_own_connection()
-    connection.settings_dict["OPTIONS"] = own_options | options
+
+    def current_settings() -> dict[str, Any]:
+        options = dict(entry["OPTIONS"])
+        options.pop("pool", None)
+        if is_pooling:  # options such as MAX_CONNS are the pool's, and the driver would refuse them
+            options = {name: value for name, value in options.items() if not name.isupper()}
+        return {**entry, "AUTOCOMMIT": True, "OPTIONS": own_options | options}
+
+    connection.settings_dict["OPTIONS"] = current_settings()["OPTIONS"]
+    pool = entry["OPTIONS"].get("pool")
     if isinstance(pool, dict):
         connect_like_pool(connection, pool)
-    connection.connect = fork_gate.passing()(connection.connect)  # type: ignore[method-assign]
+    _follow_settings(connection, current_settings)
     _own.add(connection)
     return connection
+
+
+def _follow_settings(
+    connection: BaseDatabaseWrapper, current_settings: Callable[[], dict[str, Any]]
+) -> None:
+    """Before each login, copy what the site has changed in DATABASES, such as a renewed password.
+
+    The other keys are left alone, because the backend may have set them itself.
+    """
+    copied = current_settings()
+    connect = connection.connect
+
+    @fork_gate.passing()
+    def connect_with_current_settings() -> None:
+        for key, value in current_settings().items():
+            if value != copied.get(key):
+                connection.settings_dict[key] = value
+                copied[key] = value
+        connect()
+
+    connection.connect = connect_with_current_settings  # type: ignore[method-assign]
 
 
 def is_stock(backend: type) -> bool:

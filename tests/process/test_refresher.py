@@ -362,6 +362,26 @@ def test_wrapped_backend_is_used_unless_it_is_a_known_pool(monkeypatch, base, is
     assert ("MAX_CONNS" in own.settings_dict["OPTIONS"]) is is_used
 
 
+def test_own_connection_logs_in_with_what_the_site_has_renewed(monkeypatch):
+    logins = []
+
+    def connect(own):
+        found = own.settings_dict
+        logins.append((found["USER"], found["PASSWORD"], found["OPTIONS"].get("token")))
+
+    entry = {**connections.settings["default"], "PASSWORD": "first", "OPTIONS": {}}
+    monkeypatch.setitem(connections.settings, "other", entry)
+    with monkeypatch.context() as patch:
+        patch.setattr(type(connections["default"]), "connect", connect)
+        own = new_connection("other")
+    own.settings_dict["USER"] = "set by the backend"
+    for password in ("second", "first"):
+        entry["PASSWORD"] = password
+        entry["OPTIONS"]["token"] = password
+        own.connect()
+        assert logins.pop() == ("set by the backend", password, password)
+
+
 def test_pool_of_any_database_is_left_to_the_site(monkeypatch):
     entry = {**connections.settings["default"], "OPTIONS": {"pool": True}}
     monkeypatch.setitem(connections.settings, "replica", entry)
