@@ -227,7 +227,7 @@ def authenticate(request: Request) -> None:
 def send_noting_refusals(
     mail: EmailMessage, timeout_seconds: float
 ) -> tuple[bool, dict[str, tuple[int, bytes]]]:
-    """Send the mail; return whether it was sent, and the SMTP reply for each refused recipient.
+    """Send the mail; return whether it was accepted, and the SMTP reply for each refused address.
 
     Django's SMTP backend discards these replies, and other backends have none. The SMTP backend
     would also wait forever for a silent server, so `timeout_seconds` applies unless the project
@@ -248,7 +248,10 @@ def send_noting_refusals(
 
             backend.connection.sendmail = sendmail_noting_refusals
         sent_count = backend.send_messages([mail])
-        return sent_count != 0, refusals
+        # A backend that only queues the mail may count 0, as django-post-office does. A failure
+        # raises an error, unless the backend is set to hide it.
+        is_lost = sent_count == 0 and vars(backend).get("fail_silently")
+        return not is_lost, refusals
 
 
 def give_up_form(request: Any) -> None:

@@ -8,8 +8,10 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+import django
 import pytest
 import requests
+from django.core.mail import EmailMessage
 from django.db import close_old_connections, connection
 from django.db.utils import ConnectionHandler
 from django.utils.functional import SimpleLazyObject
@@ -77,6 +79,24 @@ def test_refusing_queries_restores_the_connections_and_loads_no_backend(monkeypa
             handler["unused"].cursor()
     assert handler.all(initialized_only=True) == [before]
     assert handler["default"] is before
+
+
+@pytest.mark.parametrize(
+    ("count", "hides_errors", "is_accepted"), [(0, False, True), (0, True, False), (1, True, True)]
+)
+def test_mail_that_is_not_counted_is_lost_only_if_errors_are_hidden(
+    monkeypatch, settings, count, hides_errors, is_accepted
+):
+    def send_messages(backend, _messages):
+        backend.fail_silently = hides_errors
+        return count
+
+    backend = "django.core.mail.backends.locmem.EmailBackend"
+    if django.VERSION >= (6, 1):
+        settings.MAILERS = {"default": {"BACKEND": backend}}
+    monkeypatch.setattr(f"{backend}.send_messages", send_messages)
+    mail = EmailMessage(to=["team@example.com"])
+    assert compat.send_noting_refusals(mail, 1) == (is_accepted, {})
 
 
 def test_request_of_django_is_found_in_that_of_the_rest_framework(rf):
