@@ -294,11 +294,17 @@ class ChangePlan:
         now = datetime.now(timezone.utc)
         if self.expires_at and self.expires_at <= now:
             return False
+        if self.expires_at and not stored.is_temporary:
+            return True
+        # An undo takes its end from the schedule, which the first attempt has changed.
+        is_permanent = self.names and not self.expires_at and not self.earlier
+        if is_permanent and stored.is_temporary:
+            return True
         if self.apply_at and self.apply_at > now:
-            has_same_times = stored.has_times
+            has_same_start = stored.has_times
         else:
-            has_same_times = not stored.starts_later and (stored.has_times or not self.expires_at)
-        return not (has_same_times and self._is_result_of(stored))
+            has_same_start = not stored.starts_later
+        return not (has_same_start and self._is_result_of(stored))
 
     def _is_result_of(self, stored: StoredChange) -> bool:
         """Whether the `stored` change left each setting as this plan would."""

@@ -50,6 +50,12 @@ class StoredChange:
         start = self.planned.apply_at if self.planned and self.has_times else None
         return start is not None and start > time.time()
 
+    @property
+    def is_temporary(self) -> bool:
+        """Whether the entry scheduled an end for its values."""
+        end = self.planned.expires_at if self.planned and self.has_times else None
+        return end is not None
+
     def has_value(self, name: str, text: str, *, with_conditions: bool) -> bool:
         """Whether the entry left the setting with the encoded value `text`, or scheduled that."""
         stored = self.state_of(name)

@@ -11,6 +11,7 @@ from raft_config import Conditional, Setting, config, exchange, proposals, rollo
 from raft_config.exceptions import AwaitingApprovalError, InvalidCommandError
 from raft_config.writing import delivery
 from raft_config.writing.plan import ChangePlan
+from raft_config.writing.reverts import plan_revert
 
 from .test_retries import NOW, SOON, STEPS, VERBS, ada, attempts_at, deploy, each_way, version
 
@@ -71,6 +72,9 @@ CHANGES_OF_ONE_SETTING = {
     "set another value": lambda: config.set("OPEN", True, **SAME),
     "schedule": lambda: config.set("OPEN", False, apply_at=SOON, **SAME),
     "set for a while": lambda: config.set("OPEN", False, expires_at=SOON, **SAME),
+    "schedule for a while": lambda: config.set(
+        "OPEN", False, apply_at=SOON, expires_at=SOON + timedelta(hours=1), **SAME
+    ),
     "reset": lambda: config.reset("OPEN", **SAME),
     "switch off": lambda: config.switch_off("OPEN", **SAME),
 }
@@ -86,6 +90,10 @@ CHANGES_OF_ONE_SETTING = {
         ("set", "switch off"),
         ("schedule", "set"),
         ("schedule", "switch off"),
+        ("schedule", "schedule for a while"),
+        ("schedule for a while", "schedule"),
+        ("set for a while", "set"),
+        ("set for a while", "schedule"),
         ("reset", "set"),
         ("switch off", "set"),
     ],
@@ -230,3 +238,15 @@ def test_a_retry_keeps_its_answer_if_the_stored_value_cannot_be_read_any_more(de
     index = config.set("PRICE", 12, **SAME)
     declare(PRICE=Setting(["free"]))
     assert config.set("PRICE", ["12"], **SAME) == index
+
+
+def test_a_retry_of_an_undo_keeps_its_answer_although_it_would_now_be_permanent(deploy):
+    config.set("PRICE", 5, expires_at=SOON)
+    undo = plan_revert(config.set("PRICE", 12))
+    index = undo.propose(**SAME).index
+    assert ChangePlan({"PRICE": 5}, earlier=undo.earlier).propose(**SAME).index == index
+
+
+def test_a_retry_of_a_temporary_value_keeps_its_answer_if_nothing_is_left_to_change(deploy):
+    index = config.set("PRICE", 5, expires_at=SOON, **SAME)
+    assert ChangePlan({}, unchanged=("PRICE",)).propose(**SAME).index == index
