@@ -22,6 +22,8 @@ from django.apps import apps
 from django.template import engines
 from django.template.autoreload import get_template_directories
 
+from ..conf.site import upload_folders
+
 OWN_FOLDER: Final = Path(__file__).resolve().parents[1]
 
 TEXTS: Final = frozenset(
@@ -90,11 +92,12 @@ class SourceFile:
 
 
 class ProjectFiles:
-    """The files below some folders, without tests and installed packages."""
+    """The files below some folders, without tests, uploads and installed packages."""
 
     def __init__(self, folders: Iterable[Path]) -> None:
         resolved = {folder.resolve() for folder in folders}
         self.folders = sorted(folder for folder in resolved if resolved.isdisjoint(folder.parents))
+        self._given_folders = resolved
         self.unreadable: list[str] = []
         """The files and folders that `read` had to skip."""
 
@@ -117,11 +120,19 @@ class ProjectFiles:
                 if file is not None:
                     yield file
 
+    def _uploads(self, template_folders: set[Path]) -> Iterator[Path]:
+        """The folders of uploads, unless they also hold code, as with `MEDIA_ROOT = BASE_DIR`."""
+        sources = self._given_folders | template_folders
+        sources |= {Path(app.path).resolve() for app in apps.get_app_configs()}
+        for folder in upload_folders():
+            if not any(source.is_relative_to(folder) for source in sources):
+                yield folder
+
     def _paths_in(
         self, top: Path, template_folders: set[Path], not_in_code: tuple[str, ...]
     ) -> Iterator[tuple[Path, bool]]:
         """Yield (path, whether it is in a template folder) for each file below `top`."""
-        seen = {OWN_FOLDER}
+        seen = {OWN_FOLDER, *self._uploads(template_folders)}
         walk = os.walk(
             top, onerror=lambda error: self.unreadable.append(error.filename), followlinks=True
         )

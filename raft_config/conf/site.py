@@ -1,4 +1,4 @@
-"""Derives the site's address and identity from Django's own settings."""
+"""Derives the site's address, identity and folders from Django's own settings."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ import json
 import re
 from contextlib import suppress
 from hashlib import sha256
+from pathlib import Path
 from typing import Final
 from urllib.parse import urlsplit
 
@@ -60,6 +61,16 @@ def guessed_url() -> str:
     script_name = settings.FORCE_SCRIPT_NAME or ""
     url: str = origins[0].rstrip("/") + script_name
     return url.rstrip("/")
+
+
+def upload_folders() -> set[Path]:
+    """MEDIA_ROOT, and the location of the default storage if that names its own."""
+    options = settings.STORAGES.get("default", {}).get("OPTIONS", {})
+    folders = {Path(settings.MEDIA_ROOT)} if settings.MEDIA_ROOT else set()
+    location = Path(options.get("location") or "")
+    if location.is_absolute():  # otherwise it may be a prefix in a bucket
+        folders.add(location)
+    return {folder.resolve() for folder in folders}
 
 
 def admin_sites() -> list[str]:

@@ -87,6 +87,27 @@ def test_setting_is_used_where_code_or_a_template_names_it(declare, tmp_path, na
     assert (ended.code, ended.json["unnamed"]) == ((0, []) if is_used else (6, ["LIMIT"]))
 
 
+@pytest.mark.parametrize(
+    ("uploads", "is_read"), [("media", False), (".", True), ("mails", True), (None, True)]
+)
+@pytest.mark.parametrize("key", ["MEDIA_ROOT", "STORAGES"])
+@pytest.mark.usefixtures("_engines")
+def test_uploads_are_not_read_unless_code_is_kept_there(
+    declare, settings, tmp_path, monkeypatch, *, key, uploads, is_read
+):
+    declare(LIMIT=Setting(1))
+    folder = tmp_path / (uploads or "shop")
+    write(folder, "page.html", "{{ config.LIMIT }}")
+    monkeypatch.chdir(folder)  # an empty setting does not mean the current folder
+    location = folder if uploads else ""
+    if key == "MEDIA_ROOT":
+        settings.MEDIA_ROOT = location
+    else:
+        default = {**settings.STORAGES["default"], "OPTIONS": {"location": location}}
+        settings.STORAGES = {**settings.STORAGES, "default": default}
+    assert run("unused", tmp_path, "--json").json["unnamed"] == ([] if is_read else ["LIMIT"])
+
+
 def test_flag_is_used_in_each_spelling_that_the_app_accepts(declare, tmp_path):
     code = {
         "NEW_CHECKOUT": "flag_required('!new-checkout')",
