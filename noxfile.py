@@ -2,6 +2,7 @@
 
     nox -s "tests(3.15-6.1)"          one pair
     nox -s lowest                     the oldest releases that pyproject.toml allows
+    nox -s newest                     the newest releases that it allows
     nox -s one_node                   a single site with this Python, also on Windows and macOS
     nox -s dist                       the wheel and the sdist, in dist/
     tests/postgres.sh nox -R          all again, on PostgreSQL, in the environments already made
@@ -69,6 +70,14 @@ def lowest(session: nox.Session) -> None:
     oldest = [f"{name}=={version}" for name, version in bounds().items()]
     pins = pinned(session, TOOLS.__contains__)
     session.install("-c", pins, *oldest, *TOOLS, "psycopg[binary]")
+    run_tests(session)
+
+
+@nox.session(python="3.15")
+def newest(session: nox.Session) -> None:
+    """The newest Django, DRF, asgiref, Celery and other dependencies, under the newest Python."""
+    pins = pinned(session, TOOLS.__contains__)
+    session.install("--upgrade", "-c", pins, "asgiref", *bounds(), *TOOLS, "psycopg[binary]")
     run_tests(session)
 
 
