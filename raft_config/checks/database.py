@@ -64,10 +64,10 @@ def check_engine(config: RaftConfig) -> Iterator[CheckMessage]:
 
 @checks.add
 def check_autocommit(config: RaftConfig) -> Iterator[CheckMessage]:
-    """E031: the node could not commit its votes."""
+    """E031: changes would never be committed."""
     if not connection_of(config).settings_dict.get("AUTOCOMMIT", True):
         yield Error(
-            f"{entry_name(config)} has AUTOCOMMIT off, so the node cannot commit its votes.",
+            f"{entry_name(config)} has AUTOCOMMIT off, so changes are never committed.",
             hint="Remove AUTOCOMMIT from the entry, or give the node an alias of its own "
             "(RAFT_CONFIG['DATABASE']).",
             id="raft_config.E031",
@@ -114,8 +114,8 @@ def check_sqlite_entry(config: RaftConfig) -> Iterator[CheckMessage]:
         # Django's test runner replaces the file with an in-memory database, which is harmless.
         if not str(connection.settings_dict["NAME"]).startswith("file:memorydb_"):
             problem = (
-                f"{entry} is in memory, so each process of this node would vote for itself, and "
-                "forget its votes when it ends."
+                f"{entry} is in memory, so each process has a database of its own, and loses it "
+                "when it ends."
             )
             yield error_or_warning(config, 10, problem, f"Use a file. {_USE_HELPER}")
         return
@@ -124,10 +124,7 @@ def check_sqlite_entry(config: RaftConfig) -> Iterator[CheckMessage]:
         hint = f"Add 'PRAGMA journal_mode=WAL;' to OPTIONS init_command. {_USE_HELPER}"
         yield Error(f"{entry} does not ask for journal_mode=WAL.", hint=hint, id="raft_config.E008")
     if pragmas.get("synchronous") in _OFF:
-        problem = (
-            f"{entry} asks for synchronous=OFF: a power cut can lose votes and "
-            "acknowledged changes."
-        )
+        problem = f"{entry} asks for synchronous=OFF: a power cut can lose saved changes."
         hint = f"Choose NORMAL or FULL in OPTIONS init_command. {_USE_HELPER}"
         yield error_or_warning(config, 9, problem, hint)
     if is_member and sys.platform == "darwin" and pragmas.get("fullfsync", "0") in _OFF:
@@ -165,7 +162,7 @@ def synchronous_commit_is_off(config: RaftConfig) -> CheckMessage:
         config,
         13,
         f"{entry_name(config)} has synchronous_commit off: a crash of the server can lose "
-        "votes and acknowledged changes.",
+        "saved changes.",
         "Leave it on for this alias (OPTIONS options, ALTER ROLE, ALTER DATABASE or "
         "postgresql.conf). raft_config turns it off itself for commits that may be lost.",
     )

@@ -57,8 +57,7 @@ def check_sqlite(config: RaftConfig) -> Iterator[CheckMessage]:
         )
     if not int(_fetch_value(config, "PRAGMA synchronous")):
         problem = (
-            f"{entry_name(config)} runs with synchronous=OFF: a power cut can take "
-            "back votes and acknowledged changes."
+            f"{entry_name(config)} runs with synchronous=OFF: a power cut can lose saved changes."
         )
         hint = (
             "Choose NORMAL or FULL in OPTIONS init_command. If it says so, look for code that "
@@ -81,7 +80,7 @@ def check_postgresql(config: RaftConfig) -> Iterator[CheckMessage]:
     if off:
         problem = (
             f"The server of {entry_name(config)} runs with {' and '.join(off)} off: a power cut "
-            "can lose votes, or destroy the database."
+            "can lose saved changes, or destroy the database."
         )
         corrections = " and ".join(f"{name} = on" for name in off)
         hint = f"Set {corrections} in postgresql.conf, and reload."
@@ -108,10 +107,7 @@ def check_mysql(config: RaftConfig) -> Iterator[CheckMessage]:
         off.append("sync_binlog")
     if off:
         values = " and ".join(f"{name} = {variables[name]}" for name in off)
-        problem = (
-            f"The server of {entry} runs with {values}: a power cut can lose votes and "
-            "acknowledged changes."
-        )
+        problem = f"The server of {entry} runs with {values}: a power cut can lose saved changes."
         hint = f"Set {' and '.join(off)} to 1, with SET GLOBAL and in the server's configuration."
         yield error_or_warning(config, 14, problem, hint)
     has_binary_log = (variables["log_bin"], variables["sql_log_bin"]) == ("ON", "ON")

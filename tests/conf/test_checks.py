@@ -83,6 +83,8 @@ def ids(settings, database, django_db_blocker):
             assert message.msg.strip()
             assert message.hint.strip()
             assert SECRET not in message.msg
+            if config == ALONE:
+                assert "vote" not in message.msg
         return sorted({message.id.removeprefix("raft_config.") for message in messages})
 
     return found
