@@ -4,6 +4,7 @@ import gc
 import re
 import sys
 import tempfile
+import threading
 from contextlib import nullcontext, suppress
 from pathlib import Path
 
@@ -22,6 +23,9 @@ IS_MISSING = re.compile(
     "not installed|could not import|has no commit|Chromium|C compiler|needs root|needs the right"
 )
 """The reasons for a skip that blame the machine. With `--no-missing`, such a test fails."""
+
+REUSED_THREADS = ("MainThread", "raft-answer", "raft-on-commit")
+"""These work for one test after another."""
 
 gc.set_threshold(20_000)  # the usual 700 costs a twentieth of the time
 compat.notices_tests = False
@@ -126,6 +130,24 @@ def _nothing_is_built_twice():
 def tmp_path(tmp_path_factory):
     """An empty folder. To number its own, pytest would list those of all earlier tests."""
     return Path(tempfile.mkdtemp(prefix="test", dir=tmp_path_factory.getbasetemp()))
+
+
+@pytest.fixture
+def caplog(caplog, _earlier_threads):
+    """Like pytest's, but without what a thread of an earlier test logs late, on a busy machine."""
+
+    def is_from_this_test(_record):
+        thread = threading.current_thread()
+        return thread not in _earlier_threads or thread.name.startswith(REUSED_THREADS)
+
+    with caplog.filtering(is_from_this_test):
+        yield caplog
+
+
+@pytest.fixture(autouse=True)
+def _earlier_threads():
+    """The threads that run before the test's own fixtures start any."""
+    return set(threading.enumerate())
 
 
 @pytest.fixture(scope="module", autouse=True)
