@@ -199,6 +199,7 @@ def test_long_list_of_names_is_cut_with_an_ellipsis():
 
 
 def test_damaged_entry_is_found_before_it_is_applied(written):
+    written.dispatcher.close()  # a late reply would apply the entry
     index = last().index
     Node.objects.update(last_applied=index - 1)
     LogEntry.objects.filter(index=index).update(command=b"{")
