@@ -254,6 +254,7 @@ class ConflictError(ProposalError):
             names=", ".join(names),
         )
         self.names = tuple(names)
+        """The settings that were changed in the meantime."""
 
 
 class AwaitingApprovalError(ProposalError):
@@ -272,16 +273,17 @@ class AwaitingApprovalError(ProposalError):
         super().__init__(repeated if is_repeated else filed, number=number)
         self.is_repeated = is_repeated
         self.number = number
+        """The number of the request, as `approve` takes it."""
 
 
 class CommandFailedError(ProposalError):
     """The project's state machine raised an error, on every node. Nothing was changed."""
 
     def __init__(self, machine: str, problem: str) -> None:
-        """`problem` is the message of that error."""
         super().__init__("%(problem)s", problem=problem)
         self.machine = machine
         self.problem = problem
+        """The message of the state machine's error."""
 
 
 class NotPendingError(ProposalError):
@@ -332,6 +334,7 @@ class OutcomeUnknownError(ProposalError):
             )
         super().__init__(sentence, id=request_id)
         self.request_id = request_id
+        """Pass it when you try again, so that the change is made only once."""
 
 
 class StaleReadError(RaftConfigError):

@@ -1,7 +1,8 @@
 """The entries of docs/python.md: the signature and the docstring of each name that it lists.
 
 A line of the list is `dotted.name`, or `dotted.name: member, member`. For an object that programs
-receive and do not import, `dotted.name as A heading: member, member`.
+receive and do not import, `dotted.name as A heading: member, member`. For a class that programs
+create, `dotted.name(): member, member` shows its arguments too.
 """
 
 from __future__ import annotations
@@ -14,7 +15,7 @@ import griffe
 
 from .messages import PACKAGE
 
-LINE: Final = re.compile(r"^(raft_config[\w.]+)(?: as (.+?))?(?:: (.+))?$", re.MULTILINE)
+LINE: Final = re.compile(r"^(raft_config[\w.]+)(\(\))?(?: as (.+?))?(?:: (.+))?$", re.MULTILINE)
 LISTS: Final = re.compile(r"<!-- made by tools/pages.py: names\n(.*?)-->", re.DOTALL)
 
 
@@ -23,12 +24,18 @@ class Entry(NamedTuple):
     heading: str
     """Only for a class that programs do not import."""
     members: list[str]
+    is_created: bool
+    """Whether programs call this class, although its members are listed."""
+
+
+class UndocumentedError(Exception):
+    """The page would show a name, and nothing about it."""
 
 
 def entries(lines: str) -> list[Entry]:
     return [
-        Entry(path, heading, members.split(", ") if members else [])
-        for path, heading, members in LINE.findall(lines)
+        Entry(path, heading, members.split(", ") if members else [], bool(parentheses))
+        for path, parentheses, heading, members in LINE.findall(lines)
     ]
 
 
@@ -38,7 +45,7 @@ def entries_of_page() -> list[Entry]:
 
 
 def names(lines: str) -> str:
-    """Raises KeyError for a name or a member that the code lacks."""
+    """Raises KeyError for a name or a member that the code lacks, and UndocumentedError."""
     return "\n\n".join(map(_section, entries(lines)))
 
 
@@ -47,24 +54,55 @@ def _package() -> Any:
     return griffe.load("raft_config", search_paths=[PACKAGE.parent], resolve_aliases=True)
 
 
+def _find(path: str) -> Any:
+    return _package()[path.removeprefix("raft_config.")]
+
+
 def _section(entry: Entry) -> str:
-    found = _package()[entry.path.removeprefix("raft_config.")]
+    found = _find(entry.path)
     parts = [f"### {entry.heading or entry.path}"]
     if not entry.heading:
-        # Programs catch an error, and they receive the classes whose members are listed.
-        is_called = not (entry.members or found.name.endswith("Error"))
-        if is_called and (signature := _signature(found, found.name)) != found.name:
+        if not _docstring(found):
+            raise UndocumentedError(f"{entry.path} needs a docstring.")
+        # Programs catch an error, and they receive most classes whose members are listed.
+        is_received = entry.members or found.name.endswith("Error")
+        signature = _signature(found, found.name)
+        if signature != found.name and (entry.is_created or not is_received):
             parts.append(f"`{signature}`")
-        parts.append(_docstring(found))
+        parts += [_docstring(found), _options(found)]
     parts.append("\n".join(_member(found, name) for name in entry.members))
     return "\n\n".join(filter(None, parts))
 
 
 def _member(owner: Any, name: str) -> str:
+    found = owner.all_members.get(name)
     # Some methods of `config` are defined with an underscore, so that settings may have the name.
-    found = owner.all_members.get(name) or owner.all_members[f"_{name}"]
-    text = " ".join(_docstring(found).split())
-    return f"- `{_signature(found, name)}`{text and ': '}{text}"
+    # Only type checkers see `context = _context`.
+    if found is None or (found.is_attribute and str(found.value) == f"_{name}"):
+        found = owner.all_members[f"_{name}"]
+    signature = _signature(found, name)
+    text = " ".join(f"{_docstring(found)} {_options(found)}".split())
+    if text:
+        return f"- `{signature}`: {text}"
+    if signature == name:
+        raise UndocumentedError(f"{owner.path}.{name} needs a docstring or a type.")
+    return f"- `{signature}`"
+
+
+def _options(found: Any) -> str:
+    """A sentence that lists the keys of `**options: Unpack[...]`; "" without such a parameter."""
+    if not found.is_function:
+        return ""
+    for parameter in found.parameters:
+        if _is_unpacked(parameter):
+            typed_dict = _find(parameter.annotation.slice.canonical_path)
+            keys = ", ".join(f"`{key}`" for key in sorted(typed_dict.all_members))
+            return f"[Options](#options-of-a-write): {keys}."
+    return ""
+
+
+def _is_unpacked(parameter: Any) -> bool:
+    return str(parameter.annotation).startswith("Unpack[")
 
 
 def _docstring(found: Any) -> str:
@@ -73,7 +111,8 @@ def _docstring(found: Any) -> str:
 
 def _signature(found: Any, name: str) -> str:
     if found.is_attribute:
-        return f"{name}: {found.annotation}" if found.annotation else name
+        has_type = found.annotation and str(found.annotation) != "Final"
+        return f"{name}: {found.annotation}" if has_type else name
     if found.is_class:
         parameters = _parameters(found)
         return f"{name}({parameters})" if parameters else name
@@ -90,7 +129,9 @@ def _parameters(found: Any) -> str:
         stars = {"var_positional": "*", "var_keyword": "**"}.get(parameter.kind.name, "")
         if parameter.kind.name == "keyword_only" and not any(word[0] == "*" for word in words):
             words.append("*")
-        if parameter.name not in ("self", "cls"):
+        if _is_unpacked(parameter):
+            words.append(f"**{parameter.name}")
+        elif parameter.name not in ("self", "cls"):
             annotation = f": {parameter.annotation}" if parameter.annotation else ""
             default = None if stars else parameter.default
             words.append(_assigned(f"{stars}{parameter.name}{annotation}", default))

@@ -144,7 +144,10 @@ class IncomingSnapshot:
 
 @dataclass(frozen=True)
 class NodeState:
-    """last_applied <= commit_index <= last_log_index; current_term never decreases."""
+    """All that a node knows, apart from its log and its state machine.
+
+    last_applied <= commit_index <= last_log_index; current_term never decreases.
+    """
 
     node_id: str
     role: Role

@@ -39,6 +39,7 @@ class MemoryNetwork:
         self._cut.update(frozenset((one, other)) for one in node_ids for other in others)
 
     def heal(self) -> None:
+        """Connect all nodes again."""
         self._cut.clear()
 
     def is_connected(self, one: str, other: str) -> bool:
@@ -58,6 +59,7 @@ class MemoryNetwork:
         return self.nodes[leader_id].accept(commands)
 
     def run(self, seconds: float) -> None:
+        """Let this much time pass, while messages are delivered and the nodes tick."""
         end = self.now + seconds
         self.run_until(lambda: self.now >= end, at_most_seconds=seconds + 1)
 

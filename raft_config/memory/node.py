@@ -26,7 +26,7 @@ Listener = Callable[[str, Notification], None]
 """Called with a node's id and a notification: a new role, leader or configuration."""
 
 MembersProvider = Callable[[], Iterable[Member | str]]
-"""Returns the first members."""
+"""A function without arguments that returns the first members, as ids or `Member` values."""
 
 
 class Network(Protocol):
@@ -78,7 +78,7 @@ class MemoryNode:
         state = new_node(
             node_id, configuration, incarnation=incarnation, election_deadline=deadline
         )
-        self.storage = MemoryStorage(state, machine or MemoryStateMachine())
+        self.storage: MemoryStorage = MemoryStorage(state, machine or MemoryStateMachine())
 
     @property
     def state(self) -> NodeState:
@@ -115,7 +115,10 @@ class MemoryNode:
         return self._answer(self.handle(Propose(commands)))
 
     def change_members(self, change: MembershipChange) -> Ticket:
-        """Change the members, as leader. Raises MembershipError or ProposalError."""
+        """Propose an AddLearner, Promote, Remove or ChangeAddress. Call it on the leader.
+
+        Raises MembershipError or ProposalError.
+        """
         accepted = self._answer(self.handle(change))
         return Ticket(self, accepted.index, accepted.term)
 

@@ -165,6 +165,7 @@ class MemoryStorage:
         self.state = state
         self.log = MemoryLog()
         self.machine = machine
+        """The state machine, with every command that this node has applied."""
         self.results: dict[int, Any] = {}
         self.halted_by: Exception | None = None
         """The error of the entry that could not be applied. While set, nothing is applied."""

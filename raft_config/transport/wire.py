@@ -59,6 +59,7 @@ class _Body:
 
 
 def encode_envelope(envelope: Envelope) -> bytes:
+    """Return the envelope as JSON. It is neither signed nor encrypted."""
     content = {name: getattr(envelope, name, None) for name in _Body.__match_args__}
     content["type"] = type(envelope.message).__name__
     if envelope.version < SAVES_VERSION:

@@ -8,6 +8,7 @@ import pytest
 import yaml
 
 import raft_config
+from raft_config import core, memory
 
 from .test_docs import PAGES_OF_DOCS, ROOT, snippets
 
@@ -23,13 +24,14 @@ def is_public(name):
     return any(f"{public}.".startswith(f"{name}.") for public in PUBLIC)
 
 
-def test_names_of_the_package_itself_are_public():
-    names = {f"raft_config.{name}" for name in raft_config.__all__ if name != "__version__"}
+@pytest.mark.parametrize("package", [raft_config, core, memory])
+def test_names_of_the_package_itself_are_public(package):
+    names = {f"{package.__name__}.{name}" for name in package.__all__ if name != "__version__"}
     assert names - PUBLIC == set()
 
 
 def test_examples_import_only_public_names():
-    pages = {"README.md", *PAGES_OF_DOCS} - {"docs/architecture.md"}  # that one shows the inside
+    pages = {"README.md", *PAGES_OF_DOCS}
     code = "\n".join(text for page in pages for _, text in snippets(page))
     imported = {
         f"{module}.{name}"

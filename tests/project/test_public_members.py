@@ -1,6 +1,7 @@
 """Each member that docs/python.md lists exists on the object that a program really gets."""
 
 from datetime import timedelta
+from unittest import mock
 
 import pytest
 from django.apps import apps
@@ -18,9 +19,10 @@ from raft_config import (
     history,
     rollouts,
 )
+from raft_config.memory import MemoryNetwork, MemoryNode
 from tools.public_names import entries_of_page
 
-MEMBERS = {path.split(".")[-1]: members for path, _, members in entries_of_page() if members}
+MEMBERS = {entry.path.split(".")[-1]: entry.members for entry in entries_of_page() if entry.members}
 
 
 @pytest.fixture
@@ -32,6 +34,27 @@ def site(settings, tmp_path, transactional_db):
             "PRICE": Setting(10, approval=True),
             "TERMS": Setting(None, type="file"),
         },
+    }
+
+
+def objects_of_a_node_in_memory():
+    network = MemoryNetwork()
+    nodes = [network.add(MemoryNode(node_id, network, members="ab")) for node_id in "ab"]
+    with mock.patch.object(network, "send", wraps=network.send) as send:
+        network.run_until(lambda: all(node.state.leader_id for node in nodes))
+    node = nodes[0]
+    return {
+        "MemoryNode": nodes,
+        "Ticket": [node.propose(b"42")],
+        "StateMachine": [node.storage.machine],
+        "Network": [network],
+        "MemoryNetwork": [network],
+        "NodeState": [node.state],
+        "Configuration": [node.state.configuration],
+        "Envelope": send.call_args.args,
+        "Storage": [node.storage],
+        "MemoryStorage": [node.storage],
+        "LogView": [node.storage.log],
     }
 
 
@@ -64,6 +87,7 @@ def test_each_documented_member_exists(site, admin_user):
         "AwaitingApprovalError": [waiting.value],
         "OutcomeUnknownError": [exceptions.OutcomeUnknownError("an id")],
         "CommandFailedError": [exceptions.CommandFailedError("stock", "Sold out")],
+        **objects_of_a_node_in_memory(),
     }
     assert received.keys() == MEMBERS.keys()
     missing = [

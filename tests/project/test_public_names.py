@@ -1,0 +1,72 @@
+"""The generator of docs/python.md says something about each name, or fails."""
+
+import re
+
+import griffe
+import pytest
+
+from tools import public_names
+from tools.public_names import UndocumentedError, names
+
+from .test_manual import PAGE
+
+CODE = '''
+from typing import TypedDict, Unpack
+
+class Common(TypedDict):
+    user: str
+
+class Options(Common):
+    comment: str
+
+class Shop:
+    """Sells bread."""
+
+    def __init__(self, town: str): ...
+
+    def _close(self, hours: int = 1) -> None:
+        """Lock the door."""
+
+    close = _close
+    shut = _close
+
+    def sell(self, **options: Unpack[Options]) -> int: ...
+
+def bake() -> None: ...
+'''
+
+
+@pytest.fixture
+def _package(monkeypatch, tmp_path):
+    (tmp_path / "raft_config.py").write_text(CODE)
+    package = griffe.load("raft_config", search_paths=[tmp_path], try_relative_path=False)
+    monkeypatch.setattr(public_names, "_package", lambda: package)
+
+
+@pytest.mark.usefixtures("_package")
+def test_entry_shows_signatures_texts_and_inherited_options():
+    assert names("raft_config.Shop(): close, sell").splitlines() == [
+        "### raft_config.Shop",
+        "",
+        "`Shop(town: str)`",
+        "",
+        "Sells bread.",
+        "",
+        "- `close(hours: int = 1) -> None`: Lock the door.",
+        "- `sell(**options) -> int`: [Options](#options-of-a-write): `comment`, `user`.",
+    ]
+
+
+@pytest.mark.usefixtures("_package")
+@pytest.mark.parametrize("line", ["raft_config.Shop: shut", "raft_config.bake"])
+def test_undocumented_entry_is_refused(line):
+    with pytest.raises(UndocumentedError, match="needs a docstring"):
+        names(line)
+
+
+def test_page_explains_each_option_that_it_lists():
+    lists = "".join(re.findall(r"\(#options-of-a-write\): (.*)", PAGE))
+    table = PAGE.partition("## Options of a write")[2].partition("\n## ")[0]
+    explained = re.findall(r"^\| `(\w+)`", table, re.MULTILINE)
+    assert set(re.findall(r"`(\w+)`", lists)) == set(explained)
+    assert "Unpack[" not in PAGE
