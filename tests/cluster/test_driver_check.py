@@ -8,7 +8,8 @@ import pytest
 from celery import Celery, current_app
 from celery.contrib.testing.worker import start_worker
 from celery.signals import setup_logging
-from kombu.transport.filesystem import Channel
+from kombu.transport.filesystem import Channel, Transport
+from kombu.transport.virtual import BrokerState
 
 from raft_config.cluster.report import driver_check, status
 from raft_config.cluster.report.driver_check import Queue, check_driver, inspect_queue
@@ -159,6 +160,8 @@ def app(tmp_path, monkeypatch):
     lock = threading.RLock()
     for name in ("_put", "_get", "_queue_bind", "get_table"):
         monkeypatch.setattr(Channel, name, one_at_a_time(getattr(Channel, name), lock))
+    # kombu would remember the queues of an earlier test, and not bind them in this folder.
+    monkeypatch.setattr(Transport, "global_state", BrokerState())
     before = current_app._get_current_object()
     app = Celery("project", broker="filesystem://", set_as_current=True)
     folders = {
