@@ -49,10 +49,10 @@ from raft_config import config
 USES = {
     "files": """
 Path("values.yaml").write_text("MAX_ITEMS: 30")
-call_command("raft_config", "import", "values.yaml", "--yes")
+call_command("raft_config", "import", "values.yaml")
 assert config.MAX_ITEMS == 30
 Path("values.env").write_text("MAX_ITEMS=31")
-call_command("raft_config", "import", "values.env", "--yes")
+call_command("raft_config", "import", "values.env")
 assert config.MAX_ITEMS == 31
 """,
     "health": """
