@@ -161,6 +161,7 @@ def database_finding(config: RaftConfig, error: DatabaseFailure) -> Finding:
     kind = DATABASE_FAULTS[fault_in(config.database, error)]
     remedy = ""
     if isinstance(error, OverdueError):
+        problem = ""  # it would only repeat the finding
         remedy = DATABASE_HANGS
     elif _CONNECTION_LIMIT.search(str(error)):
         remedy = NO_FREE_CONNECTION
