@@ -41,7 +41,7 @@ from .core.events import TakeSnapshot
 from .exceptions import ConfigurationError, NotLeaderError, UnavailableError
 from .node.node import Node, get_node
 from .process.connections import own_connections
-from .process.threads import Call, try_spawn
+from .process.threads import Call, has_green_threads, spawn, try_spawn
 
 logger = logging.getLogger("raft_config")
 
@@ -177,7 +177,12 @@ def _begin(instance: Any, **_: Any) -> None:
 
 def _end(**_: Any) -> None:
     # In a new thread, because the signal may interrupt a transaction.
-    threading.Thread(target=_transfer_leadership, name="raft-handover").start()
+    thread = threading.Thread(target=_transfer_leadership, name="raft-handover")
+    if has_green_threads():
+        # gevent handles signals in its event loop, where `start` is not allowed to wait.
+        spawn("raft-handover", thread.start)
+    else:
+        thread.start()
 
 
 def _transfer_leadership() -> None:

@@ -317,6 +317,17 @@ def test_drive_that_hangs_does_not_keep_its_process_from_exiting(held, monkeypat
     await_end_of_thread()
 
 
+@pytest.mark.parametrize("is_green", [False, True])
+def test_stopping_worker_hands_over_without_blocking_gevents_loop(monkeypatch, is_green):
+    handed_over = threading.Event()
+    monkeypatch.setattr(tasks, "_transfer_leadership", handed_over.set)
+    monkeypatch.setattr(tasks, "has_green_threads", lambda: is_green)
+    monkeypatch.setattr(tasks, "spawn", Mock(wraps=tasks.spawn))
+    tasks._end()
+    assert handed_over.wait(20)
+    assert tasks.spawn.called is is_green
+
+
 # -- what a project's Celery is given
 
 
