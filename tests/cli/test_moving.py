@@ -298,6 +298,7 @@ def test_removing_the_app_saves_the_values_and_leaves_nothing_in_the_database(tm
     assert {key: exported["OPEN"][key] for key in switched_off} == switched_off
 
     site.add_settings(REMOVE_THE_APP)
+    site.write("site_urls.py", "urlpatterns = []")
     assert "raft_config" in site.shell(PRINT_APPS_WITH_PERMISSIONS)
     site.next_command("--no-input")
     assert site.shell(PRINT_APPS_WITH_PERMISSIONS) == "auth contenttypes"
