@@ -19,7 +19,7 @@ function filterRows(search) {
 
 /* Save returns to the address of the list, also from the pages that the rows link to. */
 function rememberFilters(query) {
-  history.replaceState(null, "", query);
+  history.replaceState(history.state, "", query);
   document.querySelectorAll('#raft-list a[href*="?name="]').forEach((link) => {
     const url = new URL(link.href);
     url.searchParams.set("list", query.slice(1));
@@ -52,6 +52,7 @@ function filterAsYouType(count) {
     count.textContent = page.querySelector("[data-raft-count]").textContent;
     document.querySelector("[data-raft-console]").replaceWith(form);
     rememberFilters(query());
+    new RaftDraft(form).saveWhileEditing();
     enhance(form);
   });
 }
@@ -102,12 +103,14 @@ function gatherChanges(form) {
   apply();
 }
 
-/* A widget may bring constraints of its own. Those of an untouched value must not stop a save. */
-function skipUntouchedConstraints(form) {
+/* A widget may bring constraints of its own. They must not stop a save if its value is untouched, or
+   if an editor hides the field. Half a date always stops it: the browser would send it as empty. */
+function skipWidgetConstraints(form) {
   const isUntouchedValue = (field) => /^(value|then)-/.test(field.name) && !isChanged(field);
+  const isSkipped = (field) => !field.validity.badInput && (isUntouchedValue(field) || !field.offsetParent);
   form.addEventListener("click", ({ target }) => {
     if (target.type !== "submit") return;
-    form.noValidate = Array.from(form.querySelectorAll(":is(input, select, textarea):invalid")).every(isUntouchedValue);
+    form.noValidate = Array.from(form.querySelectorAll(":is(input, select, textarea):invalid")).every(isSkipped);
   });
 }
 
@@ -200,7 +203,7 @@ async function loadClusterWarning(note) {
 function enhance(form) {
   keepIfTooLarge(form);
   gatherChanges(form);
-  if (!form.noValidate) skipUntouchedConstraints(form);
+  skipWidgetConstraints(form);
   form.querySelectorAll(".raft-decide").forEach(omitHiddenTimes);
   form.querySelectorAll(".raft-effect").forEach(previewEffect);
   warnOfUnsavedChanges(form);

@@ -31,16 +31,15 @@
 
   const options = (choices, value) => choices.map(([key, text]) => new Option(text, key, key === value, key === value));
 
-  /* A stored value that the list lacks, such as a deleted group, stays selected. After Back, a
-     browser would refill the controls by their places, unless autocomplete is off. */
+  /* A stored value that the list lacks, such as a deleted group, stays selected. */
   function select(label, choices, value, onchange, isElsewhere) {
     const all = isElsewhere || choices.some(([key]) => key === value) ? choices : [[value, value || words.choose], ...choices];
-    return element("select", { ariaLabel: label, autocomplete: "off", oninput: ({ target }) => onchange(target.value) }, ...options(all, value));
+    return element("select", { ariaLabel: label, oninput: ({ target }) => onchange(target.value) }, ...options(all, value));
   }
 
   /* Always text: a number input would drop the comma of 0,5. */
   function input(label, value, onchange, more) {
-    return element("input", { type: "text", ariaLabel: label, autocomplete: "off", required: true, dir: "auto", ...more, value, oninput: ({ target }) => onchange(target.value) });
+    return element("input", { type: "text", ariaLabel: label, required: true, dir: "auto", ...more, value, oninput: ({ target }) => onchange(target.value) });
   }
 
   const required = (control) => Object.assign(control, { required: true });
@@ -163,34 +162,6 @@
     draw();
   }
 
-  /* After Back the server sends the stored rows, so the history keeps those that were sent. They
-     come back only while the setting is as it was then. */
-  function keepAcrossBack(builder, key, addRow) {
-    const form = builder.closest("form");
-    const body = builder.querySelector("tbody");
-    const version = () => (form.elements.shown ?? form.elements.index).value;
-    const fields = (row) => Array.from(row.querySelectorAll("[name]:not([type=file])"));
-    const read = (field) => (field.options ? Array.from(field.options, (option) => option.selected) : [field.value, field.checked]);
-
-    form.addEventListener("submit", () => {
-      const rows = Array.from(body.children, (row) => [row.dataset.raftNumber, fields(row).map(read)]);
-      history.replaceState({ ...history.state, [key]: { version: version(), rows } }, "");
-    });
-    const kept = history.state?.[key];
-    if (performance.getEntriesByType("navigation")[0]?.type !== "back_forward" || kept?.version !== version()) return;
-    const rows = kept.rows.map(([number, values]) => {
-      const row = body.querySelector(`[data-raft-number="${number}"]`) ?? addRow(number);
-      fields(row).forEach((field, place) => {
-        if (field.options) Array.from(field.options).forEach((option, at) => { option.selected = values[place]?.[at]; });
-        else if (values[place]) [field.value, field.checked] = values[place];
-      });
-      return row;
-    });
-    body.replaceChildren(...rows);
-    form.toggleAttribute("data-raft-unsaved", true);
-    builder.closest("details")?.toggleAttribute("open", true);
-  }
-
   function clausesOf(text) {
     if (text.value === text.defaultValue) return JSON.parse(text.dataset.raftClauses);
     try {
@@ -202,7 +173,7 @@
 
   const namesUsers = (clauses) => clauses.some(([attribute, operator]) => attribute === "user" && ["is", "is one of"].includes(operator));
 
-  function enhanceBuilder(builder, key) {
+  function enhanceBuilder(builder) {
     const body = builder.querySelector("tbody");
     const rows = () => Array.from(body.children);
     const conditionOf = (row) => row.querySelector("[name^=if-]");
@@ -253,7 +224,6 @@
     function enhanceRow(row) {
       const clauses = clausesOf(conditionOf(row));
       if (clauses) buildCondition(conditionOf(row), clauses.length ? clauses : [["", "", []]]);
-      row.querySelectorAll("[name]").forEach((field) => { field.autocomplete = "off"; });
       row.lastElementChild.append(
         button("↑", words.up, () => move(row, true)),
         button("↓", words.down, () => move(row, false)),
@@ -277,14 +247,13 @@
       builder.querySelectorAll("[data-raft-with-script]").forEach((part) => { part.hidden = part.dataset.raftWithScript === "no"; });
     }
 
-    keepAcrossBack(builder, key, addRow);
     // Few visits open the steps.
     const folded = builder.closest(".raft-start:not([open])");
     if (folded) folded.addEventListener("toggle", draw, { once: true });
     else draw();
   }
 
-  document.querySelectorAll("[data-raft-builder]").forEach((builder, place) => enhanceBuilder(builder, `raftRows${place}`));
+  document.querySelectorAll("[data-raft-builder]").forEach(enhanceBuilder);
   // Enter only tries while a visitor is typed in. Beside Save it should save.
   document.querySelector("#id_comment")?.addEventListener("keydown", (event) => {
     if (event.key !== "Enter" || event.isComposing) return;
