@@ -72,9 +72,13 @@ class EffectsInWords:
 
     @property
     def warnings(self) -> list[str]:
+        return [consequence.text for consequence in self.warning_consequences]
+
+    @property
+    def warning_consequences(self) -> list[Consequence]:
         """The warnings, except the one about a muted node, which `SavingView.report` adds."""
         return [
-            consequence.text
+            consequence
             for consequence in self.consequences
             if consequence.kind is not ConsequenceKind.MUTED and consequence.is_warning
         ]

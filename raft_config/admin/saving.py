@@ -17,7 +17,7 @@ from django.http import HttpRequest, HttpResponseBase, HttpResponseRedirect
 from django.utils.html import format_html
 from django.utils.translation import gettext as _
 
-from .. import permissions
+from .. import history, permissions
 from ..conf.translation import localized_message
 from ..exceptions import RaftConfigError, StaleRequestError
 from ..models import Change, ScheduledChange, StoredValue
@@ -243,9 +243,21 @@ class SavingView:
     def warn(self, outcome: Outcome) -> EffectsInWords:
         times = outcome.apply_at, outcome.expires_at
         effects = EffectsInWords(outcome.differences, outcome.consequences, times)
-        for warning in effects.warnings:
-            messages.warning(self.request, warning)
+        for warning in effects.warning_consequences:
+            text = warning.text
+            if warning.earlier_schedule_id:
+                url = self._cancel_url(warning.earlier_schedule_id)
+                text = _with_link(text, url, _("Cancel the earlier change"))
+            messages.warning(self.request, text)
         return effects
+
+    def _cancel_url(self, schedule_id: int) -> str | None:
+        """The page that cancels a scheduled change; None if this user cannot cancel it."""
+        user = self.request.user
+        for row in history.scheduled():
+            if row.schedule_id == schedule_id and permissions.may_change_all(user, row.values):
+                return self.page.link(ScheduledChange, "cancel", schedule_id=schedule_id)
+        return None
 
     def effect(self, effects: EffectsInWords) -> str:
         """The text that follows the list of changes in the success message."""

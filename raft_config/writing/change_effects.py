@@ -6,6 +6,7 @@ describe how the two timelines differ.
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Collection, Iterator, Mapping
 from dataclasses import dataclass, replace
 from itertools import chain, islice, pairwise
@@ -91,6 +92,7 @@ def effects_of(
             consequences += change.was_temporary()
         consequences += change.ends_hidden_rollout()
         consequences += change.scheduled_already()
+        consequences += change.scheduled_earlier()
         timeline = change.trial.timeline
         if timeline.plans or change.trial.without.plans:
             consequences.append(timeline_consequence(timeline, wording, command.apply_at))
@@ -450,6 +452,26 @@ class _Change:
         if self.trial.timeline.has_spans_of(self.trial.without):
             text = _("The same change of %(name)s is scheduled already.")
             yield self._consequence(ConsequenceKind.STILL_SCHEDULED, text)
+
+    def scheduled_earlier(self) -> Iterator[Consequence]:
+        """Warn if an earlier scheduled change gives the same value for the whole period."""
+        start = self.command.apply_at
+        if start is None or not self.before.has_value_of(self.after):
+            return
+        earlier = None
+        for span in self.trial.timeline.plans:
+            if span.start and span.start < start < (span.until or math.inf):
+                earlier = span  # the last one to start is in force
+        if earlier is None or not earlier.state.has_value_of(self.after):
+            return
+        if (earlier.until or math.inf) < (self.command.expires_at or math.inf):
+            return
+        text = _(
+            "This change of %(name)s makes no difference: an earlier scheduled change already "
+            "sets it to %(value)s (%(at)s)."
+        )
+        warning = self._span_consequence(ConsequenceKind.REDUNDANT_CHANGE, text, earlier)
+        yield replace(warning, earlier_schedule_id=earlier.schedule_id)
 
     def not_resumed(self, kept_id: int) -> Iterator[Consequence]:
         """Warn of interrupted values that won't continue because another becomes permanent."""

@@ -65,6 +65,8 @@ class ConsequenceKind(StrEnum):
     DOUBTFUL_CONDITION = "doubtful_condition"
     REDUNDANT_RULE = "redundant_rule"
     """A rule makes no difference to any visitor."""
+    REDUNDANT_CHANGE = "redundant_change"
+    """A scheduled change makes no difference, because an earlier one sets the same value."""
     DOUBTFUL_ITEM = "doubtful_item"
     """An item of a list has a different type from the items of the default."""
     NOT_ON_TIME = "not_on_time"
@@ -105,6 +107,8 @@ class Consequence:
     timeline: Timeline | None = field(default=None, compare=False)
     bar: Sequence[Segment] = ()
     clashes: Sequence[Clash] = field(default=(), compare=False)
+    earlier_schedule_id: int = 0
+    """For REDUNDANT_CHANGE, the scheduled change that sets the value first."""
 
     @property
     def is_warning(self) -> bool:
