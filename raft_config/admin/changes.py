@@ -36,7 +36,7 @@ from ..schema import (
 from ..schema.differences import NEW, OLD, SAME, Part, difference, shortened
 from ..schema.files import StoredFile, file_preview
 from ..schema.formatting import written_text
-from ..state_machine import ChangeRequest, Note, Origin, State, Value
+from ..state_machine import ROLLOUTS, ChangeRequest, Note, Origin, State, Value, is_internal
 from ..state_machine.state import Plan
 from ..writing.gate import WITHOUT_APPROVAL
 from ..writing.undo import can_undo_schedule_change, is_too_late_to_undo
@@ -170,6 +170,15 @@ class Author:
         return self.user or self.origin_name
 
     @property
+    def automatic_event(self) -> str:
+        """What happened, if the schedule made the change; else "". `user` then scheduled it."""
+        if self.origin == Origin.SCHEDULE:
+            return _("Started automatically")
+        if self.origin == Origin.EXPIRY:
+            return _("Ended automatically")
+        return ""
+
+    @property
     def is_emergency(self) -> bool:
         """Whether the change skipped a required approval."""
         return self.comment.startswith(WITHOUT_APPROVAL)
@@ -205,6 +214,8 @@ class ChangeRow:
     """Whether the entry replaced another scheduled change."""
     can_undo: bool = False
     """Whether the user can revert its values, or restore the scheduled change that it replaced."""
+    starts_rollout: bool = False
+    """Whether it is a scheduled roll-out, which cannot be edited."""
 
     def until(self, end: datetime | None) -> ChangeRow:
         """Return a copy of the row with this end time; None means that it is permanent."""
@@ -234,6 +245,7 @@ class RequestRow(ChangeRow):
     """An entry that filed or closed a request for approval; `author` is who did so."""
 
     number: int = 0
+    labels: str = ""
     status: str = ""
     effect: str = ""
     is_answered: bool = False
@@ -261,6 +273,7 @@ def request_rows(
                 step_of(name, None, request.texts[name]) for name in names if name in request.texts
             ],
             number=request.number,
+            labels=short_labels(names),
             status=requests.status_in_words(request),
             effect=requests.effect_in_words(request, names, with_zone),
             is_answered=request.answer is not None,
@@ -329,6 +342,7 @@ def scheduled_rows(stored: Mapping[str, Value], user: Any) -> list[ChangeRow]:
     for firing in forecast(stored, state.scheduled.values(), get_node().clock()):
         row = firing.scheduled
         names = sorted(name for name in firing.texts if visible is None or name in visible)
+        names = [name for name in names if not is_internal(name)]
         if not (names and firing.is_pending):
             continue
         texts = dict(firing.texts)
@@ -355,6 +369,7 @@ def scheduled_rows(stored: Mapping[str, Value], user: Any) -> list[ChangeRow]:
                 starts_at=start,
                 ends_at=end,
                 is_pending=True,
+                starts_rollout=not firing.is_end and ROLLOUTS in row.values,
             )
         )
     return sorted(rows, key=lambda row: row.kind == "planned")

@@ -86,7 +86,7 @@ def changes(
 ) -> list[Change]:
     """The newest changes that match, newest first.
 
-    `text` is searched for in names and comments, and in the values of the settings in
+    `text` is searched for in names, labels and comments, and in the values of the settings in
     `searched_values`, which must not be secret. `user_prefix` ignores case. The changes of `names`
     include those made under a former name, and show that name.
 
@@ -150,10 +150,20 @@ def matching_rows(
         in_new_value = _contains(_without_type("new_text"), stored)
         rows = rows.filter(
             _contains("name", text)
+            | Q(name__in=_names_with_label(text))
             | _contains("comment", text)
             | Q(in_old_value | in_new_value, name__in=searched_values)
         )
     return rows
+
+
+def _names_with_label(text: str) -> list[str]:
+    """The current and former names of the settings whose label contains `text`."""
+    names: list[str] = []
+    for name, setting in declared().items():
+        if text.lower() in str(setting.label).lower():
+            names += [name, *setting.renamed_from]
+    return names
 
 
 def _contains(column: str | Concat, text: str) -> Q:

@@ -1,5 +1,6 @@
 """Uploading a picture in the admin."""
 
+import re
 from datetime import timedelta
 from unittest.mock import Mock
 
@@ -168,3 +169,15 @@ def test_temporary_picture_can_be_extended_replaced_and_ended(editor):
     assert (config.LOGO.name, len(history.scheduled())) == ("new.gif", 1)
     editor.send(page("end"))
     assert (config.LOGO.name, config.LOGO.read()) == ("old.gif", GIF)
+
+
+def test_folded_row_shows_a_picture_but_no_link(editor, settings):
+    declared = {"LOGO": Setting(None, type="image"), "TERMS": Setting(None, type="file")}
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    config.update({"LOGO": upload(PNG), "TERMS": SimpleUploadedFile("terms.txt", b"Be kind")})
+    page = editor.get(LIST).content.decode()
+    logo, terms = re.findall(r"<summary.*?</summary>", page)
+    assert "<img" in logo
+    assert "terms.txt" in terms
+    assert "<a " not in terms
+    assert f'href="{config.TERMS.url}"' in page

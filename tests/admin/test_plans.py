@@ -70,7 +70,7 @@ def test_the_page_draws_a_bar_only_where_there_is_a_plan(editor):
     assert re.findall(r"raft-width.*?<bdi>\W*(\d+)", page.content.decode()) == ["10", "35", "10"]
     assert "never takes effect" in text_of(page)
     assert "never takes effect" in editor.text(SCHEDULES)
-    assert "10 · 35 from" in editor.text(LIST)
+    assert "Scheduled: 35 from" in editor.text(LIST)
 
 
 @pytest.mark.parametrize(

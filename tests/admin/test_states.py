@@ -45,8 +45,8 @@ def test_each_state_is_one_line_with_one_action_and_has_its_filter(editor, setti
         "LOYALTY_POINTS": "1 for everybody · its conditions are switched off Resume",
         "GREETING": "“Fresh bread every morning.”, and another value for “language is de” Change",
         "PAGE_SIZE": "Roll-out paused: 10 %, step 1 of 2 Give everybody 20",
-        "OPENS_AT": "08:00 · 07:00 from THEN Change",
     }
+    assert words(found["OPENS_AT"]) == "08:00 Scheduled: 07:00 from THEN"
     controls = {name: len(re.findall("<(a|button|input) ", cell)) for name, cell in busy.items()}
     assert controls == dict.fromkeys(busy, 1)
     assert list(found)[:3] == ["RECOMMENDATIONS", "VAT", "GIFT_CARDS"]

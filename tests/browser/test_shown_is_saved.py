@@ -179,3 +179,12 @@ def test_one_continue_brings_the_form_back_after_a_login_in_another_tab(ada):
     assert (ada.value("RATE"), config.RATE) == ("2.5", 1.0)
     ada.press("Save")
     assert config.RATE == 2.5
+
+
+def test_conflict_about_a_setting_with_a_label_passes_axe(ada, declare, axe):
+    declare(RATE=Setting(1.0, label="Tax rate"))
+    ada.edit("name=RATE")
+    ada.type(RATE="2")
+    config.RATE = 3.0
+    ada.press("Save")
+    assert axe(ada, ".raft-conflict") == []

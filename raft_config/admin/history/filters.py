@@ -133,7 +133,7 @@ class HistoryForm(forms.Form):
 
         def is_hidden(change: Change) -> bool:
             values = [display_text(change.name, stored) for stored in (change.old, change.new)]
-            shown = (change.name, change.note.comment, *values)
+            shown = (change.name, label_of(change.name), change.note.comment, *values)
             return MASK in values and not any(text in part.lower() for part in shown)
 
         return [change for change in changes if not is_hidden(change)]
@@ -144,7 +144,7 @@ class HistoryForm(forms.Form):
         author = entry.author
         texts = [author.comment]
         for step in entry.steps:
-            texts += [step.name, step.new]
+            texts += [step.name, label_of(step.name), step.new]
         if not author.user.lower().startswith(filters["user"].lower()):
             return False
         if filters["origin"] not in ("", author.origin):

@@ -163,7 +163,7 @@ def _editable_in_list(summaries: Page[Summary]) -> dict[str, Setting[Any]]:
     editable = {}
     for summary in summaries:
         details = summary.details
-        if summary.is_plain and details.can_edit and details.length <= MAX_CHARACTERS:
+        if summary.is_plain_now and details.can_edit and details.length <= MAX_CHARACTERS:
             editable[details.name] = details.setting
     return editable
 

@@ -11,7 +11,9 @@ from django.core.validators import BaseValidator, MaxValueValidator, MinValueVal
 from django.utils.translation import gettext as _
 
 from ...schema import shorten
+from ...schema.files import StoredFile
 from ...schema.formatting import plain_in_words
+from ...schema.pictures import PICTURE_TYPES
 from ...schema.text import empty_word
 from ..forms.inputs import STANDS_IN
 from ..forms.media import is_editor
@@ -62,6 +64,9 @@ class Row:
     @property
     def folded(self) -> str:
         """The text that the list shows in place of an input that is folded away."""
+        value = self.details.state.value
+        if isinstance(value, StoredFile) and value.content_type not in PICTURE_TYPES:
+            return value.described()  # its preview is a link, which a <summary> must not have
         return shorten(self.details.value, MAX_SUMMARY)
 
     @property

@@ -70,9 +70,14 @@ class Summary:
     @property
     def is_plain(self) -> bool:
         """Whether an input alone shows its state: one value for everybody, and nothing pending."""
+        return self.details.is_fixed or (self.is_plain_now and not self.details.state.planned)
+
+    @property
+    def is_plain_now(self) -> bool:
+        """Like `is_plain`, but ignores scheduled changes that have not started."""
         details = self.details
         state = details.state
-        is_busy = state.end or state.planned or state.requests or details.taken_back
+        is_busy = state.end or state.requests or details.taken_back
         return details.is_fixed or not (is_busy or state.is_off or state.conditional)
 
     @property
@@ -148,6 +153,13 @@ class Summary:
         no_effect = _("its scheduled changes have no effect on visitors")
         return changes_in_words(self.timeline, BRIEF) or self.aside or no_effect
 
+    @property
+    def upcoming(self) -> str:
+        """The line below the input of a setting that has scheduled changes."""
+        if changes := changes_in_words(self.timeline, BRIEF):
+            return _("Scheduled: %s") % changes
+        return capfirst(self.more)
+
     @cached_property
     def timeline(self) -> Timeline:
         return timeline_of(self.details.state, get_node().clock())
@@ -208,14 +220,16 @@ class Summary:
 
     def _schedule_fact(self, span: Span) -> Fact:
         params = {"value": BRIEF.quoted(span.state), **BRIEF.period(span.start, span.until)}
-        buttons = [ScheduleButton("edit", _("Edit")), ScheduleButton("cancel", _("Cancel"))]
+        edit = ScheduleButton("edit", _("Edit"))
+        cancel = ScheduleButton("cancel", _("Cancel"))
+        buttons = [cancel] if span.state.rollout else [edit, cancel]
         if span.start is None:
             text = _("%(value)s until %(end)s")
             if span.schedule_id != self.details.state.index:
                 text = _("%(value)s, interrupted now, goes on until %(end)s")
             keep_label = _("Keep %s for good") % params["value"]
             buttons = [
-                buttons[0],
+                edit,
                 ScheduleButton("end", _("End now")),
                 ScheduleButton("cancel", keep_label),
             ]

@@ -1,0 +1,41 @@
+"""Pages name a setting by its label, and find it by that."""
+
+from __future__ import annotations
+
+from datetime import timedelta
+
+from django.utils import timezone
+
+from raft_config import Setting, config
+from raft_config.approvals.requests import open_requests
+
+from .conftest import HISTORY, LIMIT, LIST, text_of
+
+
+def declare(settings, **declared):
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+
+
+def test_history_finds_renamed_secret_and_scheduled_changes_by_label(editor, settings):
+    config.set("NOTE", "Lift out of order", comment="Before the rename")
+    declare(
+        settings,
+        BANNER=Setting("", type="text", label="Notice", renamed_from=["NOTE"]),
+        KEY=Setting("", label="Key for notices", secret=True),
+        LIMIT=Setting(10, label="Orders"),
+    )
+    config.set("KEY", "abc", comment="A secret")
+    config.set("BANNER", "Closed", comment="For tomorrow", apply_at=timezone.now() + timedelta(1))
+    config.set("LIMIT", 11, comment="Unrelated")
+    text = editor.text(f"{HISTORY}?q=NOTICE")
+    for comment in ("Before the rename", "A secret", "For tomorrow"):
+        assert comment in text
+    assert "Unrelated" not in text
+
+
+def test_closed_request_names_its_settings(editor, settings):
+    declare(settings, LIMIT=Setting(10, label="Orders an hour", approval=True))
+    editor.send(LIMIT, LIMIT="11", comment="More staff", _reviewed="1")
+    (request,) = open_requests()
+    page = editor.send(f"{LIST}requests/{request.number}/", _answer="withdrawn")
+    assert "Closed lately Orders an hour" in text_of(page)
