@@ -311,11 +311,12 @@ def scheduling_rows(plans: Iterable[Plan], user: Any) -> Iterator[ChangeRow]:
         if values:
             pending[schedule_id] = values
     for plan in plans:
+        names = sorted(name for name in plan.values if not is_internal(name))
         yield ChangeRow(
             kind="cancelled" if plan.is_cancelled else "planned",
             index=plan.index,
             author=author_of(plan.note),
-            steps=[step_of(name, None, text) for name, text in sorted(plan.values.items())],
+            steps=[step_of(name, None, plan.values[name]) for name in names],
             may_change=permissions.may_change_all(user, pending.get(plan.index, ())),
             starts_at=moment(plan.apply_at),
             ends_at=moment(plan.expires_at),

@@ -22,7 +22,7 @@ from ..conf.translation import localized_message
 from ..exceptions import RaftConfigError, StaleRequestError
 from ..models import Change, ScheduledChange, StoredValue
 from ..schema import label_of, labels_of, setting_of
-from ..state_machine import Origin
+from ..state_machine import Origin, is_internal
 from ..writing import gate
 from ..writing.command_builder import Author, username_of
 from ..writing.consequences import ConsequenceKind, Effects, muted_warnings
@@ -232,7 +232,8 @@ class SavingView:
             text = _("Cancelled the scheduled change of %s.")
         else:
             text = _("The value of %s is no longer temporary.")
-        message = text % labels_of(outcome.names)
+        names = [name for name in outcome.names if not is_internal(name)]
+        message = text % labels_of(names)
         messages.success(self.request, _with_link(message, url, _("Undo"), is_undo=True))
 
     def undo_url(self, outcome: Outcome) -> str | None:

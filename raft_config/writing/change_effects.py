@@ -28,7 +28,7 @@ from ..live.rollout import Rollout
 from ..live.setting_state import SettingState, is_rule_edit, state_in
 from ..schema.conditions import parse_condition
 from ..schema.conditions.localized import phrase
-from ..state_machine import CancelSchedule, Command, has_conditions
+from ..state_machine import CancelSchedule, Command, has_conditions, is_internal
 from .advice import warnings_about, warnings_about_steps
 from .consequences import (
     Consequence,
@@ -114,6 +114,8 @@ def effects_of_cancelling(
     differences = []
     is_end = False
     for name, text in sorted(texts.items()):
+        if is_internal(name):  # the record that a scheduled roll-out sets
+            continue
         trial = run_trial(CancelSchedule("", schedule_id), name, present)
         cancelled = _find_span(trial.without, schedule_id)
         start = cancelled.start if cancelled else None

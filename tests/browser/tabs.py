@@ -7,8 +7,8 @@ from __future__ import annotations
 
 import json
 import shutil
-import socket
 import subprocess
+import warnings
 from contextlib import contextmanager, suppress
 
 import pytest
@@ -122,18 +122,14 @@ def running_firefox(profile):
     lines = [f'user_pref("{name}", {json.dumps(value)});' for name, value in preferences.items()]
     (profile / "user.js").write_text("\n".join(lines), encoding="utf-8")
     command = [binary, "--headless", "--marionette", "--no-remote", "--profile", profile]
-    with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
+    with subprocess.Popen(command) as process:  # noqa: S603 - our own arguments
         try:
-            # The client would wait too, but leaves a socket open after each failed attempt.
-            wait_for(lambda: _is_listening(port), PATIENCE_SECONDS)
             client = marionette.Marionette("127.0.0.1", port=port)
-            client.start_session(timeout=PATIENCE_SECONDS)
+            with warnings.catch_warnings():
+                # While the client waits for Firefox, it leaves the socket of a failed attempt open.
+                warnings.simplefilter("ignore", ResourceWarning)
+                client.start_session(timeout=PATIENCE_SECONDS)
             yield FirefoxTab(client)
             client.delete_session()
         finally:
             process.terminate()
-
-
-def _is_listening(port):
-    with socket.socket() as probe:
-        return probe.connect_ex(("127.0.0.1", port)) == 0
