@@ -107,7 +107,6 @@ def test_each_field_reads_a_comma_refuses_half_a_number_and_survives_back(ada, n
     shown = form.evaluate(SHOWN)
     ada.press(review)
     ada.page.go_back()
-    ada.page.wait_for_load_state("networkidle")  # the browser refills the fields last
     assert form.evaluate(SHOWN) == shown
 
     for place in range(form.locator(TYPED).count()):
