@@ -11,7 +11,7 @@ from .user import change, deploy, read, refused, stored
 
 pytestmark = [
     *REAL_NODES,
-    pytest.mark.follows("The values of [constance or waffle]", "Some of its values cannot be"),
+    pytest.mark.follows("The values of [constance]", "Some of its values cannot be"),
 ]
 
 CONSTANCE = """
