@@ -216,7 +216,7 @@ def _plan_old_values(
             continue
         if old.rollout is None or settings[name].secret:
             continue
-        if is_rule_edit(old, current):
+        if is_rule_edit(state_in(name, old.value_text), state_in(name, current.value_text)):
             rollouts[name] = old.rollout
         else:
             # Restore the roll-out paused, or it would advance to everybody again. Clearing its id

@@ -321,6 +321,7 @@ class ComparisonOfStates(Comparison):
         ]
         return {
             "value": _read(model.when_on(setting).plain),
+            "rules": [condition for condition, _value in model.when_on(setting).when],
             "is off": setting in model.data.off,
             "end": next(((at, value) for plan, at, value in coming if plan.ends_change), None),
             "planned": [

@@ -13,6 +13,7 @@ from raft_config import Conditional
 from raft_config.writing.consequences import OVERLAP_WARNINGS
 
 from .comparison import seconds
+from .model import is_rule_edit
 
 
 class Event(NamedTuple):
@@ -168,7 +169,8 @@ def _check_rollout(said, before, after, setting):
         assert kinds & {"rollout", "rollout_ended"}, "it does not say that the roll-out ends"
     if new:
         assert "rollout_ended" not in kinds, "it says that the roll-out ends"
-    if new and new != old and setting not in after.data.off:
+    is_edit = is_rule_edit(before.data.values.get(setting), after.data.values.get(setting))
+    if new and new != old and not is_edit and setting not in after.data.off:
         final = [consequence.then.value for consequence in said if consequence.kind == "rollout"]
         assert final == [new.new], f"the end of the roll-out: it says {final}"
         assert ("unguarded" in kinds) != new.has_guard, f"the guard: it says {kinds}"

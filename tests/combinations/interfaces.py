@@ -53,6 +53,7 @@ CHANGES = (
     "switch",
     "roll_out",
     "move_rollout",
+    "edit_exception",
     "cancel",
     "edit_plan",
     "end_now",
@@ -306,6 +307,26 @@ def move_rollout(interface, name, action):
         _admin(f"{LIST}rollout/?name={name}", {"action": action})
 
 
+def edit_exception(interface, name, condition, value):
+    """Add a rule with this value; None removes it. The API and the commands cannot do that."""
+    if interface != "admin":
+        flags = import_module("raft_config.flags")
+        edit = flags.remove_from_flag if value is None else flags.add_to_flag
+        edit(name, *condition.split(" is one of "), **AUTHOR)
+        return
+    page = f"{LIST}edit/?name={name}"
+    fields = read_form(_read_page(page))
+    rows = {}
+    for key, text in fields.items():
+        if found := re.fullmatch(r"if-(\d+)", key):
+            rows[text] = found[1]
+    if value is None:
+        _admin(page, {f"if-{rows[condition]}": ""})
+    else:
+        empty_row = rows[""]
+        _admin(page, {f"if-{empty_row}": condition, f"then-{empty_row}": _as_typed(value)})
+
+
 def cancel(interface, at):
     number = _number_of(at)
     if interface == "python":
@@ -553,6 +574,7 @@ def read_states():
     return {
         name: {
             "value": _as_json(state.value),
+            "rules": [] if state.setting.is_secret else [text for text, _value in state.cases],
             "is off": state.is_off,
             "end": state.end and (state.end.at, _as_json(state.end.returns.value)),
             "planned": [(plan.at, _as_json(plan.sets.value), plan.until) for plan in state.planned],

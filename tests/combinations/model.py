@@ -65,7 +65,7 @@ class Rollout(Frozen):
     before: Value | None
     ahead: tuple[str, ...]
     minutes: int
-    """How long each step lasts, from the last change of the setting."""
+    """How long each step lasts, from the last change that was not an edit of the other rules."""
     has_guard: bool
     """It never has enough requests here, so only a person takes a step."""
     is_paused: bool = False
@@ -73,6 +73,13 @@ class Rollout(Frozen):
 
 def _has_share(value):
     return any("%" in condition for condition, _ in value.when)
+
+
+def is_rule_edit(old, new):
+    """Whether both are the same step of one roll-out, with different rules beside its own."""
+    if not (old and new and old.under_way and new.under_way):
+        return False
+    return old != new and replace(old.under_way, before=new.under_way.before) == new.under_way
 
 
 def without_rollout(value):
@@ -352,7 +359,8 @@ class Model:
             set_by = set_by_before, dict(data.set_by)
             off = frozenset(data.off)
             data.history.append(Change(old, data.values, was_off, off, *set_by, number))
-            data.changed_at |= dict.fromkeys({*old, *switch}, self.now)
+            restarted = [key for key in old if not is_rule_edit(old[key], values[key])]
+            data.changed_at |= dict.fromkeys({*restarted, *switch}, self.now)
         for request in data.requests:
             request.is_outdated |= not request.plan.values.keys().isdisjoint({*old, *switch})
 
@@ -377,8 +385,18 @@ class Model:
             value = self.value_for(setting, present.plain, (*others, (ahead[0], new)))
             value = replace(value, under_way=replace(rollout, ahead=ahead[1:], is_paused=False))
         else:
-            value = self.value_for(setting, new, tuple(case for case in others if case[1] != new))
+            while others and others[-1][1] == new:
+                others = others[:-1]
+            value = self.value_for(setting, new, others)
         self.change({setting: value})
+
+    def edit_other_rules(self, setting, others):
+        """The roll-out goes on, with its share last. A take-back keeps these rules too."""
+        present = self.when_on(setting)
+        before = self.value_for(setting, present.plain, others)
+        rollout = replace(self.rollouts()[setting], before=before)
+        edited = self.value_for(setting, present.plain, (*others, present.when[-1]))
+        self.change({setting: replace(edited, under_way=rollout)})
 
     def open_requests(self):
         return [request for request in self.data.requests if request.deadline > self.now]

@@ -72,7 +72,11 @@ ACTIONS = {
     "rename": [RENAME],
 }
 
+EXCEPTION = _step("edit_exception", 0)
+
 MORE_ACTIONS = {
+    "add an exception": [EXCEPTION],
+    "add an exception, and take back": [EXCEPTION, *ACTIONS["take back"]],
     "edit the plan": [_step("edit_plan", 0)],
     "start early": [_step("start_early")],
     "correct the value and its end": [("correct",)],
@@ -114,6 +118,7 @@ CHANGES = (
     "switch",
     "roll_out",
     "move_rollout",
+    "edit_exception",
     "cancel",
     "edit_plan",
     "start_early",

@@ -12,7 +12,7 @@ from itertools import count
 from hypothesis import strategies as st
 
 from .comparison import Comparison, seconds
-from .model import Model, Plan, Request, Rollout, without_rollout
+from .model import Model, Plan, Request, Rollout, is_rule_edit, without_rollout
 from .nodes import Node, eventually
 
 INTERFACES = st.sampled_from(["python", "api", "cli", "admin"])
@@ -28,6 +28,8 @@ GUARDS = st.sampled_from([False, False, True])
 
 SHARES = ("50 %", "80 %")
 """The steps of a roll-out."""
+EXCEPTION = "language is one of de"
+"""The rule that is added during a roll-out."""
 STEP_MINUTES = {"flag": 70, "limit": 80, "note": 100}
 
 WEEK = 7 * 24 * 60
@@ -206,6 +208,24 @@ class Steps:
             rollout = replace(rollout, is_paused=action == "pause")
             model.change({setting: replace(value, under_way=rollout)})
 
+    @step(INTERFACES, NUMBERS, NUMBERS, needs=lambda self: self.model.rollouts(), weight=2)
+    def edit_exception(self, interface, node, which):
+        """Add a rule during a roll-out, or remove it again. Python can do that only for a flag."""
+        model = self.model
+        setting = pick([*model.rollouts()], which)
+        if not model.can_read(setting, model.data.values[setting]):
+            return
+        others = dict(model.when_on(setting).when[:-1])
+        if EXCEPTION in others:
+            del others[EXCEPTION]
+        else:
+            others[EXCEPTION] = True if setting == "flag" else self._new_value(setting, "admin")
+        if setting != "flag" or model.data.plans:  # `add_to_flag` refuses what a plan would undo
+            interface = "admin"
+        name = model.settings[setting].name
+        self._node(node).edit_exception(interface, name, EXCEPTION, others.get(EXCEPTION))
+        model.edit_other_rules(setting, tuple(others.items()))
+
     @step(INTERFACES, NUMBERS, NUMBERS, needs=lambda self: self.comparison.announced())
     def cancel(self, interface, node, which):
         plan = pick(self.comparison.announced(), which)
@@ -277,8 +297,10 @@ class Steps:
         resumes = {setting: set_by[setting] for setting in values if ends[setting]}
         values = self._encrypted(values)
         for setting, value in values.items():
-            if value and value.under_way:
-                values[setting] = replace(value, under_way=replace(value.under_way, is_paused=True))
+            goes_on = is_rule_edit(value, self.model.data.values.get(setting))
+            if value and value.under_way and not goes_on:
+                paused = replace(value.under_way, number=next(self.numbers), is_paused=True)
+                values[setting] = replace(value, under_way=paused)
         self._node(node).go_back(interface, action, change.index)
         self.model.change(values, switch=switch, resumes=resumes)
 

@@ -13,7 +13,7 @@ from raft_config.storage.local.rollback_detection import RollbackDetector
 
 from ..support import servers
 from .local import LocalNode, LocalSteps, NodeWithApprover
-from .short_stories import ACTIONS, MORE_ACTIONS, PLANS, STATES, ShortStories
+from .short_stories import ACTIONS, EXCEPTION, MORE_ACTIONS, PLANS, STATES, ShortStories
 from .test_random_steps import draw_stories
 
 pytestmark = pytest.mark.skipif(servers.KIND != "sqlite", reason="it copies SQLite databases")
@@ -73,6 +73,13 @@ def test_visitors_get_what_was_said_of_overlapping_plans_in_each_order(
         stories.tell_plans(first, more)
     report(stories)
     assert stories.count >= 3
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("setting", ["limit", "flag"])
+def test_exception_in_a_rollout_with_each_action(tell, setting):
+    actions = {name: [EXCEPTION, *steps] for name, steps in (ACTIONS | MORE_ACTIONS).items()}
+    tell(setting, "in a roll-out", ["switched off", "renamed"], actions, interfaces=ALL_INTERFACES)
 
 
 BEFORE_UNDO = {"nothing": [], **STATES, **PLANS}

@@ -34,6 +34,11 @@ from raft_config.history.temporary_values import scheduled_end_times
 print(datetime.fromtimestamp(end, timezone.utc))
 """
 
+LET_ADA_IN = """
+from raft_config.flags import add_to_flag
+add_to_flag("SALE", "user", "ada")
+"""
+
 WITH_APPROVAL = "--settings=tests.e2e.approval_settings"
 NEW_FORMS = {
     ("rollout", "GOODS_SHOWN", "3", "--step", "10 %", "1d"): 0,
@@ -45,6 +50,7 @@ NEW_FORMS = {
 """What the first two releases cannot apply, each with the exit code of its success."""
 
 LAST_RELEASE = "dab8e77f"
+BEFORE_EDITS_IN_ROLLOUTS = "dab8e77f"
 BEFORE_ABRIDGED_SNAPSHOTS = "8a2b8e88"
 
 
@@ -134,6 +140,27 @@ def test_cluster_is_upgraded_with_its_rollout_and_switch_off(commit: str, tmp_pa
         nodes.do("c", "raft_config", "resume", "SALE")
         wait_for(lambda: flags(nodes, "a") == {"GOODS_SHOWN": "running"})
         assert [rows(nodes, node_id, HALTED) for node_id in "abc"] == [[("",)]] * 3
+
+
+def test_earlier_release_keeps_a_rule_that_was_added_during_a_rollout(tmp_path: Path) -> None:
+    def has_rules(*conditions: str) -> bool:
+        stored = json.loads(value_everywhere(nodes, "SALE") or "{}")
+        return stored.get("if") == [[condition, True] for condition in conditions]
+
+    release = code_of(BEFORE_EDITS_IN_ROLLOUTS, tmp_path)
+    rollout = ("raft_config", "rollout", "SALE")
+    with ExitStack() as stack:
+        with code_in(release):
+            nodes = stack.enter_context(growing(1, room=2, settings_module="demo_site.settings"))
+            manage(nodes, "a", *rollout, "on", "--step", "10 %", "1d", "--step", "50 %", "1d")
+        nodes.grow_by(1)
+        wait_for(lambda: has_rules("10 %"))
+        nodes.do("b", "shell", "-c", LET_ADA_IN)
+        with code_in(release):
+            manage(nodes, "a", *rollout, "--next")
+            wait_for(lambda: has_rules("user is one of ada", "50 %"))
+            manage(nodes, "a", *rollout, "--take-back")
+            wait_for(lambda: has_rules("user is one of ada"))
 
 
 def test_a_large_snapshot_goes_from_the_earlier_release_to_this_one_and_back(
