@@ -75,6 +75,14 @@ def user_model() -> Any:
         return None
 
 
+def _username(user: Any) -> Any:
+    """None only for an anonymous visitor; "" for a user without a name."""
+    if user is None:
+        return None
+    username = user.get_username()
+    return "" if username is None else username
+
+
 def _groups(user: Any) -> list[str]:
     if getattr(user, "pk", None) is None or not hasattr(user, "groups"):
         return []
@@ -82,7 +90,7 @@ def _groups(user: Any) -> list[str]:
 
 
 USER_ATTRIBUTES: Final[Mapping[str, Callable[[Any], Any]]] = {
-    "user": lambda user: None if user is None else user.get_username(),
+    "user": _username,
     "group": _groups,
     "authenticated": lambda user: user is not None,
     "staff": lambda user: getattr(user, "is_staff", False),

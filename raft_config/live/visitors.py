@@ -251,9 +251,10 @@ class Visitor:
         # Prefer the name: each node has its own database, and numbers its users itself.
         if username := self.attribute("user"):
             return str(username)
-        primary_key = getattr(self._logged_in, "pk", None)
-        if primary_key is not None:  # the user of a stateless token has no name
-            return str(primary_key)
+        if username is not None:  # logged in without a name, as with a stateless token
+            primary_key = getattr(self._logged_in, "pk", None)
+            if primary_key is not None:
+                return str(primary_key)
         if self._request is None:
             return ""
         if cookie := self._request.COOKIES.get(VISITOR_COOKIE, ""):

@@ -64,7 +64,8 @@ def test_user_without_groups_is_in_none():
 
 
 @pytest.mark.parametrize(
-    ("username", "pk", "expected"), [("ada", 7, "ada"), ("", 7, "7"), ("", None, "cookie")]
+    ("username", "pk", "expected"),
+    [("ada", 7, "ada"), ("", 7, "7"), (None, 7, "7"), ("", None, "cookie")],
 )
 def test_only_a_user_without_a_name_is_identified_by_the_primary_key(username, pk, expected):
     user = User(username=username, pk=pk)
