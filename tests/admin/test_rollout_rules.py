@@ -5,12 +5,13 @@ from __future__ import annotations
 import re
 
 import pytest
+from django.core.files.uploadedfile import SimpleUploadedFile
 
 from raft_config import Conditional, approvals, config, rollouts
 from raft_config.history.states import current_state
 from raft_config.schema import Setting
 
-from .conftest import LIMIT, ORDERS, changed, markup_of, moment, text_of
+from .conftest import EDIT, LIMIT, ORDERS, changed, markup_of, moment, text_of
 
 GERMAN = ("language is de", 30)
 OUT = ("language is fr", 10)
@@ -144,3 +145,17 @@ def test_page_says_who_keeps_the_value_after_a_take_back(editor):
     rollouts.take_back("LIMIT")
     note = "</strong></p><p>The new value stays, without a guard, for staff.</p>"
     assert note in markup_of(editor.get(LIMIT))
+
+
+@pytest.mark.slow
+def test_file_that_is_uploaded_for_an_exception_outlasts_the_take_back(editor, settings):
+    settings.RAFT_CONFIG = settings.RAFT_CONFIG | {
+        "SETTINGS": {"TERMS": Setting(None, type="file")}
+    }
+    config.TERMS = SimpleUploadedFile("terms.txt", b"old")
+    rollouts.start("TERMS", SimpleUploadedFile("terms.txt", b"new"), [("10 %", "1h")])
+    upload = ["", SimpleUploadedFile("terms.txt", b"for staff")]
+    editor.send(f"{EDIT}?name=TERMS", if__1="staff", then__1=upload)
+    rollouts.take_back("TERMS")
+    assert config.TERMS.read() == b"old"
+    assert config.context(staff=True).TERMS.read() == b"for staff"

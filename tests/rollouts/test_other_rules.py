@@ -21,6 +21,7 @@ from raft_config.history.states import current_state
 from raft_config.rollouts import changes, progress
 from raft_config.schema import Setting
 from raft_config.writing import delivery
+from raft_config.writing.reverts import plan_restore
 from raft_config.writing.rollout_rules import RolloutRules
 from raft_config.writing.undo import can_undo, plan_undo
 
@@ -176,6 +177,17 @@ def test_edit_and_its_undo_leave_the_rollout_as_it_is(stop):
     assert (progress_so_far(), cases()) == (before, [("50 %", True)])
     rollouts.take_back("BETA")
     assert cases() == []
+
+
+def test_restore_that_undoes_an_edit_and_resumes_restarts_only_the_timer():
+    start("50 %")
+    before = rollouts.status("BETA")
+    plan(OUT).propose()
+    config.switch_off("BETA")
+    plan_restore(before.index).propose()
+    after = rollouts.status("BETA")
+    assert (after.state, after.rollout) == ("running", before.rollout)
+    assert after.since == after.changes[-1].note.changed_at
 
 
 def test_edit_says_that_it_goes_on_and_warns_only_of_its_own_mistakes():
