@@ -237,11 +237,14 @@ class _Check:
         return flag_is_active(request, self.flag)
 
     def _refuse(self, request: Any) -> HttpResponseBase:
-        redirect = self._redirect()
         if is_api_request(request) and (api_view := request.parser_context.get("view")):
             from .live.api_views import refuse_within_api  # noqa: PLC0415 - it imports DRF
 
-            refuse_within_api(api_view, redirect)
+            refuse_within_api(api_view, self._redirect_or_404)
+        return self._redirect_or_404()
+
+    def _redirect_or_404(self) -> HttpResponseBase:
+        redirect = self._redirect()
         if redirect is None:
             raise Http404
         return redirect

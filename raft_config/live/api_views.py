@@ -7,9 +7,11 @@ responds before `initial()` has run, the flag is checked before that response is
     decorators and dispatch --> initial() --> check --> handler
     a cache responds --> check --> response
 
-A refusal propagates out of DRF as an exception, because DRF's own error page would reveal the
-view's name, docstring and form. A rejected token still gets its 401, but without that page: the
-token's owner may have the flag, and clients renew a token only after a 401.
+A refusal passes through `dispatch` as a response, like that of a permission. A 404 is then replaced
+by Django's own, because DRF's error page would reveal the view's name, docstring and form.
+
+A rejected token still gets its 401, but without that page: the token's owner may have the flag, and
+clients renew a token only after a 401.
 """
 
 from __future__ import annotations
@@ -23,7 +25,7 @@ from typing import Any, Final, NoReturn
 
 from django.core.exceptions import PermissionDenied
 from django.http import Http404, HttpRequest, HttpResponseBase, JsonResponse
-from rest_framework.exceptions import APIException, AuthenticationFailed, NotAuthenticated
+from rest_framework.exceptions import APIException, AuthenticationFailed, NotAuthenticated, NotFound
 from rest_framework.response import Response
 from rest_framework.utils.encoders import JSONEncoder
 
@@ -35,20 +37,14 @@ logger = logging.getLogger("raft_config")
 _IS_REFUSED: Final = "_raft_config_is_refused"
 
 
-def refuse_within_api(view: Any, response: HttpResponseBase | None) -> NoReturn:
-    """Abort a running DRF view with `response`, or with Django's own 404 if that is None.
+def refuse_within_api(view: Any, respond: Callable[[], HttpResponseBase]) -> NoReturn:
+    """Abort a running DRF view, which then calls `respond` in place of its exception handler.
 
     If several flags refuse, the first one decides.
     """
-
-    def handle_exception(error: Exception) -> HttpResponseBase:
-        if response is None:
-            raise error
-        return response
-
     if not hasattr(view, _IS_REFUSED):
         setattr(view, _IS_REFUSED, True)
-        view.handle_exception = handle_exception
+        view.handle_exception = lambda _error: respond()
     view.headers = {}  # "Allow" would list the view's methods
     raise Http404
 
@@ -76,6 +72,7 @@ def _as_plain_json(response: Response) -> JsonResponse:
         response.data, encoder=JSONEncoder, status=response.status_code, headers=headers, safe=False
     )
     plain.cookies = response.cookies
+    plain.data = response.data  # type: ignore[attr-defined]  # a project's `dispatch` may read it
     return plain
 
 
@@ -99,6 +96,8 @@ class ApiCall:
     redirect: Callable[[], HttpResponseBase | None]
     """Returns the response for a visitor without the flag, or None for a 404."""
     is_checked: bool = False
+    is_admitted: bool = False
+    needs_django_404: bool = False
 
     @property
     def view_class(self) -> Any:
@@ -108,24 +107,36 @@ class ApiCall:
         """Within the block, the view checks the flag after its `initial()`, even if that raises."""
 
         def add_check(api_request: Any) -> None:
+            # It may be another view, to which `dispatch` passes the request; or none, if a
+            # decorator makes a DRF request of its own.
             view = api_request.parser_context.get("view")
-            if isinstance(view, self.view_class):  # a decorator may make a DRF request of its own
+            if hasattr(view, "initial") and not self.is_admitted:
                 view.initial = partial(self._initial_and_check, view, view.initial)
 
         return on_api_request(self.request, add_check)
 
     def check_response(self, response: Any) -> Any:
-        """Return the response, or a refusal if it has bypassed the check. Raises Http404."""
-        if self.is_checked or self.has_flag(self.request):
+        """Return what the visitor gets in place of the view's response. Raises Http404."""
+        if not self.is_checked:
+            response = self._check_late(response)
+        if self.needs_django_404:
+            raise Http404
+        return response
+
+    def _check_late(self, response: Any) -> Any:
+        """Return a response that has bypassed `initial()`, or a refusal."""
+        if self.has_flag(self.request):
             return response
         # The visitor may still have the flag by a token or a tenant, which only `initial()` finds.
         view = self._view_ready_for_initial()
         try:
             self._initial_and_check(view, view.initial, view.request, *self.args, **self.kwargs)
         except Exception as error:  # noqa: BLE001 - like DRF's `dispatch`
-            # A visitor with the flag gets the response, as if the view had no flag.
             if hasattr(view, _IS_REFUSED):
                 return view.handle_exception(error)
+            if not self.is_admitted:  # the check itself has failed
+                self._log_if_unexpected(error)
+                return self._refusal()
         return response
 
     def _view_ready_for_initial(self) -> Any:
@@ -152,12 +163,21 @@ class ApiCall:
                 authenticate(request)
         except Exception as error:
             # Only a visitor with the flag may see the error: a 403 or 429 page describes the view.
-            if self.has_flag(request):
+            self.is_admitted = self.has_flag(request)
+            if self.is_admitted:
                 raise
             self._log_if_unexpected(error)
-            refuse_within_api(view, _ask_for_new_token(view, error) or self.redirect())
-        if not self.has_flag(request):
-            refuse_within_api(view, self.redirect())
+            challenge = _ask_for_new_token(view, error)
+            refuse_within_api(view, lambda: challenge or self._refusal())
+        self.is_admitted = self.has_flag(request)
+        if not self.is_admitted:
+            refuse_within_api(view, self._refusal)
+
+    def _refusal(self) -> HttpResponseBase:
+        if redirect := self.redirect():
+            return redirect
+        self.needs_django_404 = True
+        return Response({"detail": NotFound().detail}, status=NotFound.status_code)
 
     def _log_if_unexpected(self, error: Exception) -> None:
         if not isinstance(error, APIException | Http404 | PermissionDenied):

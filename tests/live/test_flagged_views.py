@@ -555,6 +555,52 @@ def test_tenant_that_the_view_finds_in_dispatch_gets_the_flag(place):
     assert_closed(Customer="8")
 
 
+@pytest.mark.parametrize("place", PLACES[:3])
+def test_dispatch_sees_a_refusal_as_it_sees_that_of_a_permission(place):
+    class Audited(Api):
+        authentication_classes = (ByBearerToken,)
+
+        def dispatch(self, request):
+            response = super().dispatch(request)
+            events.append(response.data["detail"].code)
+            return response
+
+    serve(place(Audited, unchanged, unchanged))
+    assert_closed(accept="text/html")
+    assert events == ["not_found"]
+    assert (visit(Token="expired").status_code, events[-1]) == (401, "authentication_failed")
+
+
+def test_view_to_which_dispatch_passes_the_request_needs_the_flag_too():
+    class Router(APIView):
+        def dispatch(self, request):
+            return Api.as_view()(request)
+
+    serve(as_mixin(Router, unchanged, unchanged))
+    assert_closed(Token="bob")
+    assert visit(Token="ada").status_code == 200
+
+
+def test_view_that_the_handler_calls_is_not_checked_again():
+    class Outer(Api):
+        def get(self, request):
+            return Api.as_view(authentication_classes=[])(request._request)
+
+    serve(as_mixin(Outer, unchanged, unchanged))
+    assert visit(Token="ada").status_code == 200
+
+
+def test_cached_response_is_kept_back_if_authentication_crashes(caplog):
+    class Careless(BaseAuthentication):
+        def authenticate(self, request):
+            return USERS[request.headers["Token"]], None
+
+    serve(in_urls(subclass(Api, authentication_classes=[Careless]), unchanged, cache_page(600)))
+    assert visit(Token="ada").status_code == 200
+    assert_closed(Token="unknown")
+    assert "failed while it identified the visitor" in caplog.text
+
+
 def test_refusal_holds_if_a_monitoring_agent_wraps_the_exception_handler():
     class Monitored(Api):
         def dispatch(self, request):
@@ -570,8 +616,7 @@ def test_decorator_that_tries_the_view_again_is_refused_again():
     def retrying(view):
         @wraps(view)
         def respond(request):
-            with suppress(Http404):
-                return view(request)
+            view(request)
             return view(request)
 
         return respond
