@@ -173,6 +173,18 @@ def test_query_of_an_async_view_sees_its_locals_and_its_language(server):
 
 
 @pytest.mark.usefixtures("site")
+def test_query_of_an_async_view_reports_its_own_error_and_not_a_timeout(caplog):
+    config.CHECKOUT = Conditional(value=False, when={"slow": True})
+
+    async def view():
+        return config.context(slow=lambda: next(iter(Group.objects.filter(pk=0)))).CHECKOUT
+
+    assert asyncio.run(view()) is False
+    assert "TimeoutError" not in caplog.text
+    assert "StopIteration" in caplog.text
+
+
+@pytest.mark.usefixtures("site")
 def test_anonymous_visitor_gets_a_cookie_where_a_share_needs_one():
     assert not respond(lambda: config.CHECKOUT).cookies
     config.CHECKOUT = Conditional(value=False, when={"50 %": True})
