@@ -283,7 +283,8 @@ class Visitor:
         if self._project_cache is None:
             nested = _NestedVisitor(self)
             self._project_cache = nested.call(self._call_context)
-            nested.check_values()
+            if self._depth == 0:  # the results of a second call are known to be provisional
+                nested.check_values()
         return self._project_cache
 
     def _call_context(self) -> dict[str, Any]:
@@ -300,7 +301,7 @@ class _NestedVisitor(Visitor):
     """The same visitor as `outer`, for the settings that the project's attributes read.
 
     If CONTEXT reads a setting whose rules need CONTEXT, it is called a second time. In that call
-    all settings have their base value, which ends the recursion. Its attributes may therefore be
+    the project's attributes have no value, which ends the recursion. Its results may therefore be
     wrong, so they are kept here, and never reach `outer`.
     """
 
@@ -311,7 +312,9 @@ class _NestedVisitor(Visitor):
         self._known = outer._known
         self._project_cache = outer._project_cache
         self._depth = outer._depth + 1
-        self._is_in_second_call = outer._depth > 0 and outer._project_cache is None
+        is_in_second_call = outer._depth > 0 and outer._project_cache is None
+        if is_in_second_call:
+            self._project_cache = {}
         self._reads: dict[str, tuple[Conditional, Any]] = {}
 
     def call(self, function: Callable[..., Result], *arguments: Any) -> Result:
@@ -323,8 +326,6 @@ class _NestedVisitor(Visitor):
             current_visitor.reset(token)
 
     def value_of(self, name: str, conditional: Conditional) -> Any:
-        if self._is_in_second_call:
-            return conditional.value
         if self._depth >= MAX_CHAIN:
             _log_ignored_rules(name)
             return conditional.value

@@ -90,9 +90,22 @@ def test_circle_gives_the_base_value_and_one_warning(site, caplog):
     assert len(caplog.messages) == 1
 
 
-def test_chain_without_functions_is_logged_with_its_remedy(site, caplog):
-    site(CONTEXT=lambda _request: {"has_a": config.A, "has_b": config.B})
-    with on_for(A="user is ada", B="has_a", C="has_b"):
-        read("C")
+def test_long_chain_without_functions_is_logged_with_its_remedy(site, caplog):
+    site(CONTEXT=lambda _request: {"has_a": config.A, "has_b": config.B, "has_c": config.C})
+    with on_for(A="user is ada", B="has_a", C="has_b", D="has_c"):
+        read("D")
     (warning,) = caplog.messages
-    assert "lambda: config.B" in warning
+    assert "lambda: config.C" in warning
+
+
+def test_flag_that_needs_no_context_is_right_in_each_call_so_the_project_may_cache_it(site):
+    seen = set()
+
+    def context(request):
+        seen.add(flag_is_active(request, "A"))
+        return {"country": "CH", "has_b": config.B}
+
+    site(CONTEXT=context)
+    with on_for(A="user is ada", B="country is CH", C="has_b"):
+        seen.clear()
+        assert (read("C"), seen) == ([True], {True})
