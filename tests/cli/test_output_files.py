@@ -1,9 +1,7 @@
-"""`--output` replaces a file only with a complete one, and keeps everything else about it."""
+"""`--output` overwrites a file only if the new text fits, and keeps everything else about it."""
 
-import errno
 import os
 import resource
-from unittest import mock
 
 import pytest
 from django.core.management.base import CommandError
@@ -49,23 +47,8 @@ def test_link_still_leads_to_the_same_file(file, make_link):
     assert (file.read_text(), link.read_text()) == ("new", "new")
 
 
-def test_file_that_the_shell_has_opened_gets_the_text(file):
-    with file.open("r+") as opened:
-        write_text(f"/dev/fd/{opened.fileno()}", "new")
-        opened.seek(0)
-        assert opened.read() == "new"
-
-
-def test_file_in_a_read_only_folder_is_written_in_place(file):
-    with mock.patch("tempfile.mkstemp", side_effect=OSError(errno.EACCES, "Permission denied")):
-        write_text(str(file), "new")
-    assert file.read_text() == "new"
-
-
-def test_read_only_file_is_not_replaced(file):
-    with (
-        mock.patch("os.access", return_value=False),  # root may write any file
-        mock.patch("pathlib.Path.write_bytes", side_effect=PermissionError),
-        pytest.raises(CommandError, match="cannot be written"),
-    ):
-        write_text(str(file), "new")
+@pytest.mark.parametrize("text", ["new", "longer than the earlier one"])
+def test_caller_that_has_the_file_open_gets_the_text(file, text):
+    with file.open() as opened:
+        write_text(str(file), text)
+        assert opened.read() == text

@@ -2,16 +2,12 @@
 
 from __future__ import annotations
 
-import errno
 import os
-import shutil
 import sys
-import tempfile
 import time
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
-from typing import Final
 
 from django.core.management.base import CommandError
 from django.utils.translation import gettext as _
@@ -20,17 +16,6 @@ from ...cluster.operate.backup import Backup, encode_backup, take_last_backup
 from ...exchange.file_formats import MAX_IMPORT_BYTES, too_large
 from ...node.node import Node
 from ...storage.rebuild import ProgressListener, ignore_progress
-
-_DEVICE_FOLDERS: Final = (Path("/dev"), Path("/dev/fd"), Path("/proc/self/fd"))
-_CANNOT_REPLACE: Final = (
-    errno.EACCES,
-    errno.EPERM,
-    errno.EROFS,
-    errno.EBUSY,
-    errno.EINVAL,
-    errno.ENOTSUP,
-)
-"""The folder is read-only, the owner cannot be kept, or the file is mounted into a container."""
 
 
 def read_input(path: str) -> bytes:
@@ -75,38 +60,23 @@ def write_text(path: str, text: str, *, for_owner_only: bool = False) -> None:
         raise CommandError(_("%(path)s cannot be written: %(error)s") % facts) from error
 
 
-def _overwrite(file: Path, content: bytes) -> None:
-    """Replace the file with a complete new one; write in place only where that cannot be done."""
-    # A device name such as /dev/stdout may lead to a file that the shell keeps open.
-    is_shared = file.stat().st_nlink != 1 or file.parent in _DEVICE_FOLDERS
-    if not is_shared and os.access(file, os.W_OK):
-        try:
-            _replace(file.resolve(), content)
-        except OSError as error:
-            if error.errno not in _CANNOT_REPLACE:
-                raise
-        else:
-            return
-    file.write_bytes(content)
-
-
-def _replace(file: Path, content: bytes) -> None:
-    """Write a new file with the same owner and permissions, and then rename it."""
-    earlier = file.stat()
-    descriptor, name = tempfile.mkstemp(suffix=".part", dir=file.parent)
-    part = Path(name)
+def _claim_space(file: Path, size: int) -> None:
+    """Extend the file to `size` bytes. If the disk is too full for that, leave it as it was."""
+    earlier_size = file.stat().st_size
     try:
-        with os.fdopen(descriptor, "wb") as opened:
-            opened.write(content)
-            opened.flush()
-            os.fsync(descriptor)
-        if hasattr(os, "chown"):  # not on Windows
-            os.chown(part, earlier.st_uid, earlier.st_gid)
-        shutil.copystat(file, part)  # with its access control list
-        part.touch()
-        part.replace(file)
-    finally:
-        part.unlink(missing_ok=True)
+        with file.open("ab") as opened:
+            opened.write(b" " * (size - earlier_size))
+    except OSError:
+        os.truncate(file, earlier_size)
+        raise
+
+
+def _overwrite(file: Path, content: bytes) -> None:
+    """Write in place. A renamed file would not reach links, mounts, or those who have it open."""
+    _claim_space(file, len(content))
+    with file.open("r+b") as opened:
+        opened.write(content)
+        opened.truncate()
 
 
 def write_last_backup(node: Node) -> Path:
