@@ -356,10 +356,12 @@ def beat_schedule(*node_ids: str) -> dict[str, dict[str, Any]]:
         names = {f"raft_config.tick.{node_id}": node_id for node_id in node_ids}
     else:
         names = {"raft_config.tick": ""}
+    # In local time, Celery 5.5 and 5.6 pause an interval for an hour when summer time ends.
+    now_in_utc = partial(datetime.now, timezone.utc)
     return {
         name: {
             "task": "raft_config.tick",
-            "schedule": schedule(seconds),
+            "schedule": schedule(seconds, nowfun=now_in_utc),
             # One more tick may wait while one runs, or there would be a gap between the two.
             "options": {"queue": queue_name(node_id), "expires": KEPT_BEATS * seconds},
         }

@@ -1,5 +1,6 @@
 """The tick of Celery: beats come late, twice and in heaps, and one at a time drives the node."""
 
+import pickle
 import threading
 import time
 from dataclasses import replace
@@ -395,6 +396,15 @@ def test_beats_of_raft_node_go_on_when_the_clock_is_set(monkeypatch, seconds):
         deadline = time.monotonic() + 60
         while not beat()[1]:
             assert time.monotonic() < deadline
+
+
+def test_ticks_are_timed_in_utc_where_no_hour_repeats():
+    (entry,) = tasks.beat_schedule().values()
+    app = Celery("test", broker="memory://", set_as_current=False)
+    app.conf.timezone = "Europe/Berlin"
+    stored = pickle.loads(pickle.dumps(entry["schedule"]))  # noqa: S301 - as beat stores it
+    stored.app = app
+    assert stored.now().tzname() == "UTC"
 
 
 def test_periodic_task_of_the_project_goes_on_after_the_clock_steps_forward(monkeypatch):
