@@ -66,7 +66,7 @@ def guessed_url() -> str:
 def upload_folders() -> set[Path]:
     """MEDIA_ROOT, and the location of the default storage if that names its own."""
     options = settings.STORAGES.get("default", {}).get("OPTIONS", {})
-    folders = {Path(settings.MEDIA_ROOT)} if settings.MEDIA_ROOT else set()
+    folders = {Path(str(settings.MEDIA_ROOT))} if settings.MEDIA_ROOT else set()
     location = Path(options.get("location") or "")
     if location.is_absolute():  # otherwise it may be a prefix in a bucket
         folders.add(location)
