@@ -13,6 +13,7 @@ from raft_config.cluster import describe
 from raft_config.cluster.operate.join import forget_all
 from raft_config.cluster.report import declarations
 from raft_config.cluster.report.declarations import Declarations
+from raft_config.cluster.report.driver_check import Queue
 from raft_config.cluster.report.findings import NODE_UNREACHABLE, database_finding
 from raft_config.conf import get_config
 from raft_config.core.events import AllowLeadership
@@ -64,6 +65,15 @@ def fail(error):
         raise error
 
     return answer
+
+
+def test_broker_that_has_just_frozen_is_not_called_unneeded(well, monkeypatch):
+    def wait_in_vain(name):
+        monkeypatch.setattr("raft_config.cluster.report.status._driver_age", lambda *_: 10.0)
+        return Queue(name, problem="It was silent for 10 s.")
+
+    monkeypatch.setattr("raft_config.cluster.report.doctor.inspect_queue", wait_in_vain)
+    assert "broker-down" in wrong()
 
 
 def test_healthy_cluster_is_reported_peer_by_peer(well):

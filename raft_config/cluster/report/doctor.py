@@ -11,6 +11,7 @@ import time
 from collections.abc import Callable, Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from dataclasses import replace
 from functools import partial
 from typing import Any, Final
 
@@ -46,6 +47,7 @@ from .notify_check import check_notifications
 from .observation import Observation, combine, with_lagging
 from .overview import may_be_a_copy
 from .probes import Probes, ReverseProbe
+from .status import from_summary
 from .survey import members_and_peers, ping, query_facts, query_others
 
 STUCK_SECONDS = 3.0
@@ -108,7 +110,11 @@ def _examine(node: Node) -> list[Finding]:
     if observed.own.is_rolled_back:
         return diagnose(observed)
     observed = with_lagging(node, observed, STUCK_SECONDS)
-    results = [*diagnose(observed, _probe(node, observed)), *_check_certificates(node, observed)]
+    probes = _probe(node, observed)
+    if probes.queue and probes.queue.problem:  # the driver may have stopped while we waited
+        driver_age = from_summary(node, node.summary()).driver_age_seconds
+        observed = replace(observed, here=replace(observed.here, driver_age_seconds=driver_age))
+    results = [*diagnose(observed, probes), *_check_certificates(node, observed)]
     results = _with_project(node, results, compare_declarations(node, observed))
     if isinstance(node, EtcdNode):
         results.extend(_check_etcd(node))
