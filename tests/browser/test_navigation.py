@@ -106,6 +106,19 @@ def test_rules_and_times_return_after_a_review_also_of_a_corrected_form(tab, adm
     assert scheduled.sets.given == Conditional(5, {"user is admin": 10, "staff": 20})
 
 
+def test_scheduled_value_returns_after_a_review_but_not_after_a_save(tab, admin):
+    tab.open(admin + LIST)
+    tab.type("[name=value-LIMIT]", "11")
+    tab.pick("[name=when]", "later")
+    tab.pick(START, f"{YEAR}-03-01T08:00")
+    tab.follow(REVIEW)
+    tab.navigate("history.back()")
+    assert tab.on("[name=value-LIMIT]", "value") == "11"
+    tab.follow(SAVE)
+    tab.navigate("history.back()")
+    assert (tab.on("[name=value-LIMIT]", "value"), len(history.scheduled())) == ("10", 1)
+
+
 def test_secret_is_not_kept_in_the_history_of_the_browser(clinic, tab, admin):
     tab.open(f"{admin}{LIST}edit/?group=")
     tab.type("[name=value-KEY]", "hidden")
@@ -119,6 +132,17 @@ def assert_start_is_refused(tab, keys):
     tab.on(START, "addEventListener('invalid', () => { window.isRefused = true; })")
     tab.click(SAVE)
     assert tab.evaluate("window.isRefused")
+
+
+def test_value_does_not_return_without_its_half_typed_start(tab, admin):
+    tab.open(f"{admin}{LIST}edit/?name=LIMIT")
+    tab.type("[name=value-LIMIT]", "0")
+    tab.pick("[name=when]", "temporarily")
+    tab.pick("[name=expires_at]", f"{YEAR}-12-29T08:00")
+    tab.keys(START, f"1224{YEAR}")
+    tab.follow(HOME)
+    tab.navigate("history.back()")
+    assert tab.on("[name=value-LIMIT]", "value") == "10"
 
 
 def test_scheduled_change_cannot_be_moved_to_the_31st_of_november(tab, admin):

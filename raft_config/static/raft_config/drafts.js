@@ -9,6 +9,18 @@
 "use strict";
 
 class RaftDraft {
+  static navigation = performance.getEntriesByType("navigation")[0];
+
+  /* Counts the saves in this tab. A save ends with a redirect, unlike a review or an error. */
+  static countSave() {
+    const { type, redirectCount } = RaftDraft.navigation ?? {};
+    if (type === "navigate" && redirectCount > 0) sessionStorage.setItem("raft-saves", RaftDraft.saves() + 1);
+  }
+
+  static saves() {
+    return Number(sessionStorage.getItem("raft-saves"));
+  }
+
   constructor(form) {
     this.form = form;
     this.key = `raft-draft-${form.dataset.raftDraft}`;
@@ -69,7 +81,12 @@ class RaftDraft {
   }
 
   save({ isSubmitted }) {
-    // Half a date reads as empty. So does the admin's chooser with two boxes, until it is submitted.
+    // Half a date cannot be restored, and a change that came back without its start would begin now.
+    if (this.form.elements.apply_at?.validity.badInput) {
+      this.store(undefined);
+      return;
+    }
+    // Half a value reads as empty. So does the admin's chooser with two boxes, until it is submitted.
     const readable = this.fields().filter((field) => !field.validity.badInput && (isSubmitted || !field.matches("select.filtered")));
     const { rows, values } = this.content(readable);
     const differ = (first, second) => JSON.stringify(first) !== JSON.stringify(second);
@@ -78,7 +95,7 @@ class RaftDraft {
     }
     const names = Object.keys(values);
     const isEdited = names.length > 0 || differ(rows, this.loaded.rows);
-    this.store(isEdited ? { rows, values, version: this.version(names) } : undefined);
+    this.store(isEdited ? { rows, values, version: this.version(names), isSubmitted, saves: RaftDraft.saves() } : undefined);
   }
 
   saveWhileEditing() {
@@ -104,8 +121,10 @@ class RaftDraft {
   restore() {
     const draft = structuredClone(history.state?.[this.key]);
     if (!draft) return;
-    const isRevisit = performance.getEntriesByType("navigation")[0]?.type === "back_forward";
-    if (!isRevisit || draft.version !== this.version(Object.keys(draft.values))) {
+    const isRevisit = RaftDraft.navigation?.type === "back_forward";
+    // Among several settings, a value that was scheduled or undone would be saved again unnoticed.
+    const isUsedUp = !this.builder && draft.isSubmitted && draft.saves !== RaftDraft.saves();
+    if (!isRevisit || isUsedUp || draft.version !== this.version(Object.keys(draft.values))) {
       this.store(undefined);
       return;
     }
@@ -132,6 +151,7 @@ class RaftDraft {
   }
 }
 
+RaftDraft.countSave();
 document.querySelectorAll("[data-raft-draft]").forEach((form) => {
   const draft = new RaftDraft(form);
   draft.restore();
