@@ -27,6 +27,7 @@ from ..history.timeline_text import (
 from ..live.rollout import Rollout
 from ..live.setting_state import SettingState, is_rule_edit, state_in
 from ..schema.conditions import parse_condition
+from ..schema.conditions.conditional import Condition
 from ..schema.conditions.localized import phrase
 from ..state_machine import CancelSchedule, Command, has_conditions, is_internal
 from .advice import warnings_about, warnings_about_steps
@@ -302,7 +303,9 @@ class _Change:
             return
         for text in item_warnings(self.after, self.wording):
             yield Consequence(ConsequenceKind.DOUBTFUL_ITEM, self.name, text)
-        for text in order_warnings(self.name, self.after.conditional, self.wording):
+        # A rule that is added during a roll-out lets somebody in, or keeps them out.
+        exceptions = self._added_conditions() if edits_rollout else []
+        for text in order_warnings(self.name, self.after.conditional, self.wording, exceptions):
             yield Consequence(ConsequenceKind.DOUBTFUL_CONDITION, self.name, text)
         if edits_rollout:  # a rule that makes no difference now may do so in a later step
             return
@@ -331,6 +334,10 @@ class _Change:
         had_rules = has_conditions(self.before.value_text or "")
         is_plain_value = self.name in self.command.values and not self.after.conditional
         return had_rules and is_plain_value and self.before.problem is not None
+
+    def _added_conditions(self) -> list[Condition]:
+        earlier = {text for text, _value in self.before.cases}
+        return [parse_condition(text) for text, _value in self.after.cases if text not in earlier]
 
     def condition_warnings(self, reader: Any) -> Iterator[Consequence]:
         """Warnings about likely mistakes in the conditions, or in the steps of a roll-out."""

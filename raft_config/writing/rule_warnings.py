@@ -5,6 +5,7 @@ The usual mistake is to turn a flag on and to add "Beta testers: on", which give
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from itertools import islice
 from typing import Any, Final
 
@@ -15,6 +16,7 @@ from ..live.rollout import Rollout
 from ..live.setting_state import SettingState, state_in
 from ..schema import Conditional, setting_of, shorten
 from ..schema.conditions import parse_condition
+from ..schema.conditions.conditional import Condition
 from ..schema.conditions.localized import audience, joined
 from ..schema.conditions.named_users import overridden_rules
 from ..schema.conditions.redundancy import redundant_rules
@@ -25,12 +27,14 @@ MAX_AUDIENCES: Final = 200
 """How many characters a list of audiences may take in the comment of a change."""
 
 
-def order_warnings(name: str, value: Any, wording: Wording) -> list[str]:
-    """A sentence for each rule for named users that an earlier rule can override."""
+def order_warnings(
+    name: str, value: Any, wording: Wording, exceptions: Collection[Condition] = ()
+) -> list[str]:
+    """Warn of each rule for named users, or in `exceptions`, that an earlier rule can override."""
     if not isinstance(value, Conditional):
         return []
     warnings = []
-    for rule, earlier in islice(overridden_rules(value), MAX_WARNINGS):
+    for rule, earlier in islice(overridden_rules(value, exceptions), MAX_WARNINGS):
         text = _(
             "%(name)s: the earlier rule for %(earlier)s can override the rule for %(who)s, because "
             "the first rule that holds decides. To prevent that, move the rule for %(who)s up."

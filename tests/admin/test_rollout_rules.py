@@ -48,6 +48,12 @@ def test_other_rule_is_added_changed_or_removed(editor, typed, other):
     assert result() == ("taken back", other)
 
 
+def test_exception_behind_a_rule_that_can_override_it_gets_one_warning(editor):
+    warning = "can override the rule for"
+    assert warning in text_of(editor.send(LIMIT, if__2="staff", then__2="10"))
+    assert warning not in text_of(editor.send(LIMIT, then__0="31"))
+
+
 def test_moving_the_rule_of_the_rollout_changes_nothing(editor):
     swapped = {"if__0": "10 %", "then__0": "20", "if__1": "language is de", "then__1": "30"}
     assert "Nothing was changed." in text_of(editor.send(LIMIT, **swapped))
@@ -73,8 +79,10 @@ def test_change_that_would_end_it_says_who_keeps_the_value_and_offers_a_take_bac
     assert (result(), config.LIMIT) == (("taken back", [GERMAN]), 10)
 
 
-def test_temporary_edit_interrupts_it(editor):
-    editor.send(LIMIT, expires_at=moment(days=1), **KEEP_OUT)
+def test_temporary_edit_interrupts_it_after_a_warning(editor):
+    review = editor.send(LIMIT, 200, expires_at=moment(days=1), **KEEP_OUT)
+    assert "its guard stop until this change ends" in text_of(review)
+    editor.send_again(review)
     assert result() == ("interrupted", [GERMAN, OUT, ("10 %", 20)])
 
 

@@ -27,7 +27,7 @@ from ...writing.plan import ChangePlan
 from ...writing.rollout_rules import RolloutRules
 from ...writing.rule_warnings import order_warnings, redundancy_warnings
 from ..base import PageAdmin
-from ..change_preview import WORDING
+from ..change_preview import WORDING, ChangePreview
 from ..changes import applied_rows
 from ..forms.conditions import ConditionsForm
 from ..forms.vocabulary import vocabulary
@@ -154,6 +154,13 @@ class SettingPage(Editor):
         if repr(other_rules) == repr(seen.other):  # only the roll-out's own rules were moved
             return ChangePlan({})
         return current.plan(other_rules, seen.absorbed)
+
+    def _is_reviewed(self, preview: ChangePreview, *, has_question: bool) -> bool:
+        """An edit of the other rules stops a roll-out if it has a period. Say so before saving."""
+        form = self.form
+        edits_other_rules = isinstance(form, ConditionsForm) and form.other_rules is not None
+        stops_rollout = edits_other_rules and any(preview.period)
+        return super()._is_reviewed(preview, has_question=has_question or stops_rollout)
 
     def _conflict(self, new_conflicts: Collection[str] = ()) -> HttpResponseBase:
         """If the user has not edited the end time, use that of the current temporary value."""

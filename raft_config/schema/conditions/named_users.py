@@ -6,7 +6,7 @@ nothing while ada is in that group.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 
 from ...exceptions import SchemaError
 from .checks import is_disjoint, is_within
@@ -22,8 +22,13 @@ def names_users(condition: Condition) -> bool:
     )
 
 
-def overridden_rules(conditional: Conditional) -> Iterator[tuple[Condition, Condition]]:
-    """Yield each rule for named users with an earlier rule that may give them another value."""
+def overridden_rules(
+    conditional: Conditional, exceptions: Collection[Condition] = ()
+) -> Iterator[tuple[Condition, Condition]]:
+    """Yield each rule for named users with an earlier rule that may give them another value.
+
+    `exceptions` are further rules to treat in that way.
+    """
     try:
         # Values are compared as strings, because True == 1 in Python.
         rules = [(condition, repr(value)) for _text, condition, value in conditional.rules]
@@ -32,7 +37,7 @@ def overridden_rules(conditional: Conditional) -> Iterator[tuple[Condition, Cond
     broad: list[tuple[Condition, str]] = []
     named: list[tuple[Condition, str]] = []
     for condition, value in rules:
-        if not names_users(condition):
+        if not names_users(condition) and condition not in exceptions:
             broad.append((condition, value))
             continue
         for earlier, earlier_value in broad[:MAX_COMPARED] + named[:MAX_COMPARED]:
