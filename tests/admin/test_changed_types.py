@@ -84,6 +84,7 @@ def test_adding_a_line_does_not_replace_the_list(editor, retype):
     assert "Line 2: “ada”" in text_of(editor.send(OWN_PAGE, 200, KEY=typed))
 
 
+@pytest.mark.slow
 def test_only_its_own_page_saves_it_untouched(editor, retype):
     retype("5", Setting(1))
     editor.send(LIST, LIMIT="20")
@@ -92,6 +93,7 @@ def test_only_its_own_page_saves_it_untouched(editor, retype):
     assert config.KEY == 5
 
 
+@pytest.mark.slow
 def test_it_can_be_reset(editor, retype):
     retype(Conditional(["ada"], {"staff": ["bob"]}), Setting([], type=list[dt.date]))
     editor.send(OWN_PAGE, reset__KEY="on")

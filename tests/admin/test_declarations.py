@@ -72,6 +72,7 @@ def command(*words):
     return out.getvalue()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "declaration",
     [
@@ -111,6 +112,7 @@ def test_defaults_are_read_as_they_were_declared_and_an_untouched_form_saves_non
     assert [change.name for change in history.changes()] == ["ANSWER"]
 
 
+@pytest.mark.slow
 def test_lists_and_dicts_come_back_whole_from_every_interface(declare, editor, tmp_path):
     declare(CONSTANCE)
     config.update(CHANGES)

@@ -357,6 +357,7 @@ def test_preview_tells_old_and_new_and_stores_nothing_until_it_is_confirmed(edit
     assert history.changes()[0].note.comment == "Why"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("typed", "expected"),
     [
@@ -426,6 +427,7 @@ def test_end_that_is_too_early_says_what_it_has_to_follow(start, problem):
     assert problem in form.errors["expires_at"][0]
 
 
+@pytest.mark.slow
 def test_save_is_logged_once_and_leads_back_to_its_row_with_a_link_to_undo_it(editor, caplog):
     form = editor.form(LIMIT) | {"value-LIMIT": "20"}
     assert "reset-LIMIT" not in editor.get(LIMIT).text

@@ -178,6 +178,7 @@ def test_settings_that_do_not_fit_together_are_reported_before_a_save(editor, se
     assert history.changes() == []
 
 
+@pytest.mark.slow
 def test_error_of_a_setting_on_another_page_names_it(editor, failing):
     failing(ValidationError({"SITE_NAME": ["Too long for that limit."]}))
     page = editor.send(LIMIT, status=200, LIMIT="30")

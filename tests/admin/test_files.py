@@ -37,6 +37,7 @@ def upload(content, name="logo.png"):
     return SimpleUploadedFile(name, content, content_type="image/png")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("page", [LIST, LOGO])
 def test_picture_is_uploaded_and_shown(editor, page):
     form = editor.form(page)
@@ -47,6 +48,7 @@ def test_picture_is_uploaded_and_shown(editor, page):
     assert 'enctype="multipart/form-data"' in shown
 
 
+@pytest.mark.slow
 def test_preview_shows_both_pictures_and_carries_the_new_one(editor):
     config.LOGO = upload(GIF, "old.gif")
     preview = editor.post(LOGO, {**editor.form(LOGO), KEY: chosen(PNG), "_preview": ""}, 200)
@@ -99,6 +101,7 @@ def test_visitors_can_have_other_pictures_and_keep_them(editor):
     assert config.context(staff=True).LOGO.name == "staff.gif"
 
 
+@pytest.mark.slow
 def test_picture_that_is_uploaded_again_after_undo_has_a_whole_row(editor):
     drawing = b'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 1 1">%s</svg>' % (
         b"<g/>" * 900
@@ -156,6 +159,7 @@ def test_file_whose_upload_was_not_kept_stays_as_it_is(editor):
     assert "Nothing was changed." in text_of(editor.send_again(form))
 
 
+@pytest.mark.slow
 def test_temporary_picture_can_be_extended_replaced_and_ended(editor):
     def page(verb):
         return f"{SCHEDULES}{history.scheduled()[0].schedule_id}/{verb}/"

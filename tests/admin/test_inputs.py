@@ -50,6 +50,7 @@ def declare(settings):
     return declare
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("setting", "typed", "expected"),
     [
@@ -73,6 +74,7 @@ def test_list_takes_one_item_on_each_line_or_json(editor, declare, setting, type
     assert repr(config.KEY) == repr(expected)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("setting", "shown", "hint"),
     [

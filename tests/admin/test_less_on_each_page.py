@@ -71,6 +71,7 @@ def test_row_of_the_history_has_undo_and_one_link_to_the_rest(editor, elsewhere)
     assert f'href="{HISTORY}{index}/restore/"' in markup_of(editor.get(compare))
 
 
+@pytest.mark.slow
 def test_page_of_a_setting_has_a_history_only_after_a_change(editor):
     config.set("LIMIT", 20, apply_at=timezone.now() + timedelta(days=1))
     assert 'id="history"' not in markup_of(editor.get(LIMIT))

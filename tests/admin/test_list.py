@@ -199,6 +199,7 @@ def test_conflict_in_the_list_asks_about_that_setting(editor, elsewhere):
     assert (config.LIMIT, config.NOTE) == (30, "Hello")
 
 
+@pytest.mark.slow
 def test_undo_beside_a_setting_leaves_the_others_of_its_entry(editor, elsewhere):
     index = elsewhere(LIMIT=20, OPEN=False)
     undo = f"{HISTORY}{index}/revert/?name=LIMIT"
@@ -355,6 +356,7 @@ def test_fieldsets_decide_the_order_in_the_list_and_in_a_group(editor, settings)
         assert re.findall(r'name="value-(\w)"', markup_of(editor.get(url))) == list(names)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("language", ["en", "de"])
 def test_dates_and_times_have_one_format_and_no_day_is_a_bare_weekday(editor, settings, language):
     declared = {

@@ -73,6 +73,7 @@ def test_the_page_draws_a_bar_only_where_there_is_a_plan(editor):
     assert "Scheduled: 35 from" in editor.text(LIST)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("first", "second", "expected"),
     [
@@ -96,6 +97,7 @@ def test_the_longer_sale_goes_on_without_a_question(editor, first, second, expec
     assert editor.get(LIMIT).content.decode().count("raft-planned") == len(expected) - 1
 
 
+@pytest.mark.slow
 def test_beside_a_node_of_0_2_0_the_review_says_that_the_longer_sale_ends(editor, monkeypatch):
     monkeypatch.setattr(type(get_node()), "all_speak", lambda _node, version: version < 5)
     plan(20, None, 9)
@@ -119,6 +121,7 @@ def test_a_copy_that_0_2_0_stored_goes_on_and_is_named_when_its_sale_is_shortene
     assert "Another scheduled change sets LIMIT to 20" in text_of(saved)
 
 
+@pytest.mark.slow
 def test_the_other_plan_can_be_replaced_or_left(editor):
     plan(20, 1, 9)
     page = review(editor, 35, 2, 10)
@@ -130,6 +133,7 @@ def test_the_other_plan_can_be_replaced_or_left(editor):
     assert len(history.scheduled()) == 2
 
 
+@pytest.mark.slow
 def test_an_undo_that_would_lose_two_plans_is_not_offered_and_says_so(editor):
     plan(20, 1, 3)
     plan(30, 4, 6)
@@ -146,6 +150,7 @@ def test_an_undo_that_would_lose_two_plans_is_not_offered_and_says_so(editor):
     assert "does not fully restore the earlier schedule, which was: LIMIT is 10" in text_of(page)
 
 
+@pytest.mark.slow
 def test_an_offer_that_is_out_of_date_saves_nothing(editor):
     index = plan(20, 1, 9)
     page = review(editor, 35, 1, 9)
@@ -178,6 +183,7 @@ def test_an_overlap_of_two_settings_has_their_bars_and_one_warning(editor):
     assert "In force" not in text_of(page)
 
 
+@pytest.mark.slow
 def test_a_plan_is_edited_with_its_rules_and_keeps_its_reason(editor):
     planned = Conditional(20, {"staff": 1})
     url = f"{SCHEDULES}{config.set('LIMIT', planned, apply_at=at(1), comment='Sale')}/edit/"
@@ -389,6 +395,7 @@ def test_a_sale_under_a_former_name_keeps_its_end_on_the_page(editor, settings):
     assert "Then back to 10." in text_of(editor.send_again(page, **{"value-CAP": "21"}))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("verb", "typed"), [("edit", {"LIMIT": "7"}), ("end", {})])
 def test_second_click_says_that_the_plan_was_changed(editor, verb, typed):
     sale = config.set("LIMIT", 20, expires_at=timezone.now() + timedelta(hours=2))

@@ -46,6 +46,7 @@ def test_headline_of_a_rollout_that_an_editor_took_back_says_so(editor):
     assert '<p id="raft-headline">Taken back.</p>' in markup_of(editor.get(PAGE))
 
 
+@pytest.mark.slow
 def test_review_has_the_dates_and_nothing_starts_before_it(editor):
     review = editor.send(PAGE, 200, value="20", **{"for-0": "1,5", "for-1": "30", "unit-1": "d"})
     day = (timezone.localtime() + timedelta(days=30, minutes=90)).date()

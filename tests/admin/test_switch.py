@@ -25,6 +25,7 @@ def state(editor):
     return re.findall(r'class="raft-now">([^<]*)<', markup_of(editor.get(LIST)))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "value", "expected"),
     [

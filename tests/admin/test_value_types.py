@@ -261,6 +261,7 @@ FROM_A_TABLE = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("way", FROM_A_TABLE)
 def test_table_is_queried_only_when_a_value_is_entered(declare, editor, way):
     declare(FIELDS, GROUP=FROM_A_TABLE[way]())

@@ -72,6 +72,7 @@ def backup(sites, monkeypatch):
     return found
 
 
+@pytest.mark.slow
 def test_no_cluster_is_founded_while_the_values_are_in_the_former_database(sites, backup, caplog):
     start(sites, "abc")
     pass_time(sites)
@@ -98,6 +99,7 @@ def test_new_node_waits_for_the_former_database_of_another_machine(sites, backup
     assert first(sites, "b").text.startswith("The database of node a has no settings")
 
 
+@pytest.mark.slow
 def test_machines_that_ran_alone_in_their_new_databases_do_not_join_each_other(sites, backup):
     start(sites, "abc", {})
     for node in sites.running.values():
@@ -133,6 +135,7 @@ def test_founding_waits_for_a_former_database_that_does_not_answer(sites, backup
     assert first(sites, "a").remedy.startswith("Start that database")
 
 
+@pytest.mark.slow
 def test_founded_cluster_does_not_wait_for_a_former_database(sites, backup, monkeypatch):
     found = former_database.LeftBehind.NOTHING
     monkeypatch.setattr("raft_config.cluster.report.facts.left_behind", lambda _alias: found)
@@ -263,6 +266,7 @@ def test_peer_that_refuses_is_not_to_be_started(sites):
 # -- ids
 
 
+@pytest.mark.slow
 def test_old_server_that_gets_another_id_is_told_to_keep_its_own(sites):
     sites.replace("a")
     sites.start("a", {"NODE_ID": "node"})

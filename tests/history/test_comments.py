@@ -41,6 +41,7 @@ def test_generated_sentences_are_translated_up_to_the_first_unknown_one():
         )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "typed",
     ["Restored 2024. Prices as then", "Reverted 12", "Ended early. Sold out", "Roll-out finished."],

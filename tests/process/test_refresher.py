@@ -431,6 +431,7 @@ def notify_with(work, monkeypatch):
     channels.deliver(SimpleNamespace(kind="CALL", name="call"), None)
 
 
+@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore:.*is multi-threaded, use of fork:DeprecationWarning")
 @pytest.mark.parametrize("job", [read_with, connect_with, notify_with])
 def test_fork_waits_until_no_thread_is_inside_a_library(database, monkeypatch, job):

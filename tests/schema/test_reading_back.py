@@ -125,6 +125,7 @@ def test_every_type_has_a_case_except_for_files_which_are_not_typed():
     assert {f"list[{name}]" for name in SIMPLE_KINDS} <= CASES.keys()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("case", CASES)
 @settings(max_examples=20, derandomize=True, deadline=None)
 @given(data=st.data())

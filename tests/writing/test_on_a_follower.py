@@ -127,6 +127,7 @@ WAYS_BACK_TO_30 = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("way", WAYS_BACK_TO_30)
 def test_a_node_that_is_behind_does_not_say_that_there_is_nothing_to_do(way, behind, ada):
     WAYS_BACK_TO_30[way](ada)

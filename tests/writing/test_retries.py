@@ -487,6 +487,7 @@ def test_end_now_does_not_overwrite_a_change_that_was_made_meanwhile(
     assert "Somebody else has changed" in str(answer) or answer[0] in (404, 409)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_planned_before", [False, True])
 @pytest.mark.parametrize("make_plan", [plan_end, partial(plan_edit, values={"PRICE": 11})])
 def test_a_change_of_an_interrupted_sale_does_not_overwrite_it_either(

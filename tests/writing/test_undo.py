@@ -74,6 +74,7 @@ VERBS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("verb", VERBS)
 def test_a_verb_acts_on_all_of_an_interrupted_sale_and_is_undone(verb):
     make_plan, *expected = VERBS[verb]
@@ -149,6 +150,7 @@ def test_a_program_ends_both_sales_and_says_so_once():
     assert timeline() == "is 50 until 1h, then 7 until 2h, then 5."
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "change",
     [
@@ -463,6 +465,7 @@ def test_undo_of_an_edit_that_added_a_setting_cancels_it_and_names_the_lost_plan
     assert (timeline(), timeline("BANNER")) == ("stays 5.", "stays none.")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("end", [None, 9])
 @pytest.mark.parametrize("is_running", [False, True])
 def test_undo_of_an_early_start_schedules_the_change_again_with_its_reason(end, is_running):

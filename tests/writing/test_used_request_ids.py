@@ -80,6 +80,7 @@ CHANGES_OF_ONE_SETTING = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("first", "second"),
     [
