@@ -54,6 +54,11 @@ def test_exception_behind_a_rule_that_can_override_it_gets_one_warning(editor):
     assert warning not in text_of(editor.send(LIMIT, then__0="31"))
 
 
+def test_exception_for_an_unknown_group_gets_the_usual_warning(editor):
+    review = editor.send(LIMIT, 200, if__2="group is Testers", then__2="10", _preview="")
+    assert "is not a known group" in text_of(review)
+
+
 def test_moving_the_rule_of_the_rollout_changes_nothing(editor):
     swapped = {"if__0": "10 %", "then__0": "20", "if__1": "language is de", "then__1": "30"}
     assert "Nothing was changed." in text_of(editor.send(LIMIT, **swapped))

@@ -109,8 +109,10 @@ def test_customers_stay_in_and_out_through_all_steps_and_the_finish():
 def test_list_that_a_step_has_absorbed_is_edited_for_the_take_back():
     add_to_flag("BETA", "customer", 7, 9)
     start("100 %")
+    since = rollouts.status("BETA").since
     assert remove_from_flag("BETA", "customer", 9)
     assert not remove_from_flag("BETA", "customer", 9)
+    assert rollouts.status("BETA").since == since
     rollouts.take_back("BETA")
     assert cases() == [IN]
 
