@@ -8,8 +8,6 @@ queried only on a page that reads a condition on groups. Attributes and values a
 the user changes.
 """
 
-# ruff: noqa: SLF001 - a nested visitor shares the private state of its outer one
-
 from __future__ import annotations
 
 import logging
@@ -229,7 +227,7 @@ class Visitor:
         attribute = attributes.get(name)
         if type(attribute) in _PLAIN_TYPES:  # for speed
             return attribute
-        return _NestedVisitor(self).call(query, evaluated, attribute)
+        return self.nested().call(query, evaluated, attribute)
 
     @property
     def _user(self) -> Any:
@@ -281,11 +279,23 @@ class Visitor:
     def _project_attributes(self) -> Mapping[str, Any]:
         """Return the attributes from CONTEXT and USER_CONTEXT. The latter takes precedence."""
         if self._project_cache is None:
-            nested = _NestedVisitor(self)
+            nested = self.nested()
             self._project_cache = nested.call(self._call_context)
             if self._depth == 0:  # the results of a second call are known to be provisional
                 nested.check_values()
         return self._project_cache
+
+    def nested(self) -> _NestedVisitor:
+        """This visitor, for the settings that the project's attributes read."""
+        is_second_call = self._depth > 0 and self._project_cache is None
+        return _NestedVisitor(
+            self,
+            request=self._request,
+            user=self._user,
+            known=self._known,
+            project_attributes={} if is_second_call else self._project_cache,
+            depth=self._depth + 1,
+        )
 
     def _call_context(self) -> dict[str, Any]:
         from .api_requests import with_api_attributes  # noqa: PLC0415 - few sites need it
@@ -305,16 +315,22 @@ class _NestedVisitor(Visitor):
     wrong, so they are kept here, and never reach `outer`.
     """
 
-    def __init__(self, outer: Visitor) -> None:
-        super().__init__(outer._request)
+    def __init__(
+        self,
+        outer: Visitor,
+        *,
+        request: HttpRequest | None,
+        user: Any,
+        known: dict[str, Any],
+        project_attributes: dict[str, Any] | None,
+        depth: int,
+    ) -> None:
+        super().__init__(request)
         self._outer = outer
-        self._given_user = self._cached_user = outer._user
-        self._known = outer._known
-        self._project_cache = outer._project_cache
-        self._depth = outer._depth + 1
-        is_in_second_call = outer._depth > 0 and outer._project_cache is None
-        if is_in_second_call:
-            self._project_cache = {}
+        self._given_user = self._cached_user = user
+        self._known = known
+        self._project_cache = project_attributes
+        self._depth = depth
         self._reads: dict[str, tuple[Conditional, Any]] = {}
 
     def call(self, function: Callable[..., Result], *arguments: Any) -> Result:
@@ -336,7 +352,7 @@ class _NestedVisitor(Visitor):
     def check_values(self) -> None:
         """Warn of each value that differs, now that `outer` has its real attributes."""
         for name, (conditional, value) in self._reads.items():
-            if _NestedVisitor(self._outer).value_of(name, conditional) != value:
+            if self._outer.nested().value_of(name, conditional) != value:
                 _log_ignored_rules(name)
 
     def attribute(self, name: str) -> Any:
@@ -405,7 +421,7 @@ def example_attributes() -> dict[str, Any] | None:
         model = user_model()
         if model is None:
             return None
-        users = model._default_manager
+        users = model._default_manager  # noqa: SLF001
         user = users.first() or users.model()
     request_attributes = _examples_from(config.context, "CONTEXT", _dummy_request())
     user_attributes = _examples_from(config.user_context, "USER_CONTEXT", user)
