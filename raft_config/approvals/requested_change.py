@@ -9,9 +9,9 @@ from typing import Any
 
 from ..conf.translation import localized_message
 from ..exceptions import InvalidCommandError, noop
+from ..live.attribute_checks import check_attributes
 from ..live.setting_state import state_in
 from ..live.tracebacks import hides_secrets
-from ..live.visitors import check_attributes
 from ..node.node import get_node
 from ..schema import SchemaError
 from ..state_machine import CancelSchedule, ChangeRequest

@@ -31,10 +31,10 @@ from ..conf import get_config
 from ..conf.translation import localized_message
 from ..exceptions import InvalidCommandError, InvalidImportError, noop
 from ..history.states import current_states
+from ..live.attribute_checks import check_attributes
 from ..live.cache import latest
 from ..live.setting_state import SettingState, setting_state_of
 from ..live.tracebacks import hides_secrets
-from ..live.visitors import check_attributes
 from ..schema import SchemaError, Setting, declared, shorten
 from ..schema.encryption import STORED as ENCRYPTED
 from ..schema.resolution import declared_salt

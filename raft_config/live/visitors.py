@@ -19,15 +19,14 @@ from functools import cache
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
 from django.apps import apps
-from django.core.exceptions import ImproperlyConfigured, ValidationError
+from django.core.exceptions import ImproperlyConfigured
 from django.http import HttpRequest, HttpResponseBase
 from django.http.request import split_domain_port
 from django.utils.functional import LazyObject, cached_property
 from django.utils.translation import get_language
-from django.utils.translation import gettext_lazy as _
 
 from ..compat import authenticate, django_request, is_api_request
-from ..conf import close_match, did_you_mean, get_config, name_of
+from ..conf import get_config, name_of
 from ..conf.problem_log import OngoingProblems
 from ..exceptions import ConfigurationError
 from ..schema import Conditional, SchemaError
@@ -42,7 +41,6 @@ from .attributes import (
     language_spellings,
     lower_names,
     query,
-    user_model,
 )
 
 if TYPE_CHECKING:
@@ -407,30 +405,8 @@ class _Everybody(Visitor):
         return conditional.value
 
 
-def attribute_names() -> frozenset[str] | None:
-    """Return the names of all attributes, or None if finding them requires a real request."""
-    examples = example_attributes()
-    return None if examples is None else frozenset((*ATTRIBUTES, *examples))
-
-
-def example_attributes() -> dict[str, Any] | None:
-    """Return the project's attributes for a dummy request and any user; None if that fails."""
-    config = get_config()
-    user = None
-    if config.user_context:
-        model = user_model()
-        if model is None:
-            return None
-        users = model._default_manager  # noqa: SLF001
-        user = users.first() or users.model()
-    request_attributes = _examples_from(config.context, "CONTEXT", _dummy_request())
-    user_attributes = _examples_from(config.user_context, "USER_CONTEXT", user)
-    if request_attributes is None or user_attributes is None:
-        return None
-    return request_attributes | user_attributes
-
-
-def _dummy_request() -> HttpRequest:
+def dummy_request() -> HttpRequest:
+    """An anonymous request, to find out which attributes CONTEXT returns."""
     from django.contrib.sessions.backends.base import SessionBase  # noqa: PLC0415 - rarely needed
 
     request = HttpRequest()
@@ -444,7 +420,8 @@ def _dummy_request() -> HttpRequest:
     return request
 
 
-def _examples_from(function: object, key: str, example: object) -> dict[str, Any] | None:
+def examples_from(function: object, key: str, example: object) -> dict[str, Any] | None:
+    """Like `attributes_from`, but None if the function fails for this example."""
     try:
         with for_everybody():
             return query(attributes_from, function, key, example)
@@ -463,14 +440,7 @@ def is_node_built_in() -> bool:
 
 @cache
 def _has_own_node(context: object) -> bool:
-    return NODE in (_examples_from(context, "CONTEXT", _dummy_request()) or ())
-
-
-def has_new_forms(value: Conditional) -> bool:
-    """Whether an earlier release would evaluate the conditions differently. Raises SchemaError."""
-    clauses = [clause for _text, condition, _value in value.rules for clause in condition.clauses]
-    tests_node = any(clause.attribute == NODE for clause in clauses) and is_node_built_in()
-    return tests_node or any(clause.is_new for clause in clauses)
+    return NODE in (examples_from(context, "CONTEXT", dummy_request()) or ())
 
 
 current_visitor: Final[ContextVar[Visitor | None]] = ContextVar("raft_config_visitor", default=None)
@@ -511,37 +481,6 @@ def visiting(visitor: Visitor | None) -> Iterator[None]:
 def for_everybody() -> AbstractContextManager[None]:
     """Let every read in the block ignore all conditions, even those on the node."""
     return visiting(_Everybody())
-
-
-def check_attributes(values: Mapping[str, Any]) -> None:
-    """Raise a ValidationError, keyed by setting name, for conditions on unknown attributes."""
-    with_conditions = {
-        name: value
-        for name, value in values.items()
-        if isinstance(value, Conditional) and value.cases
-    }
-    if not with_conditions:
-        return
-    known = attribute_names()
-    if known is None:  # only a real request could tell
-        return
-    errors: dict[str, ValidationError] = {}
-    for name, value in with_conditions.items():
-        with suppress(SchemaError):  # it is reported when the value is cleaned
-            unknown = value.attributes - {SHARE, WAFFLE_COOKIE} - known
-            if unknown:
-                errors[name] = _unknown_attribute_error(min(unknown), known)
-    if errors:
-        raise ValidationError(errors)
-
-
-def _unknown_attribute_error(attribute: str, known: frozenset[str]) -> ValidationError:
-    if known == frozenset(ATTRIBUTES) and not close_match(attribute, ATTRIBUTES):
-        hint = _("Attributes of your own come from %s.") % name_of("CONTEXT")
-    else:
-        hint = did_you_mean(attribute, tuple(known))
-    text = _("Visitors have no attribute %(name)s. %(hint)s")
-    return ValidationError(text, "unknown", {"name": attribute, "hint": hint})
 
 
 def value_for_visitor(name: str, conditional: Conditional) -> Any:

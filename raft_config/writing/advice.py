@@ -23,8 +23,9 @@ from .. import permissions
 from ..conf.loader import site_languages
 from ..core.state import PROTOCOL_VERSION
 from ..exceptions import RaftConfigError
+from ..live.attribute_checks import attribute_names
 from ..live.attributes import ATTRIBUTES, user_model
-from ..live.visitors import attribute_names, is_node_built_in
+from ..live.visitors import is_node_built_in
 from ..node.node import get_node
 from ..schema import Conditional, SchemaError
 from ..schema.conditions import Clause

@@ -17,10 +17,10 @@ from django.utils import timezone
 from ..conf import did_you_mean, get_config
 from ..exceptions import InvalidCommandError, noop
 from ..history.states import current_states
+from ..live.attribute_checks import check_attributes, has_new_forms
 from ..live.cache import latest, may_have_conditions
 from ..live.setting_state import setting_state_of, state_in
 from ..live.value_set import Loaded
-from ..live.visitors import check_attributes, has_new_forms
 from ..node.node import get_node
 from ..node.upkeep import scheduled_under_former_names
 from ..schema import Conditional, SchemaError, Setting, clean_together, declared, stored_name_of

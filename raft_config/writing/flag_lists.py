@@ -12,8 +12,8 @@ from django.db.models import Model
 
 from ..exceptions import ConflictError, InvalidCommandError, noop
 from ..history.states import current_state
+from ..live.attribute_checks import check_attributes
 from ..live.setting_state import SettingState
-from ..live.visitors import check_attributes
 from ..schema import Conditional
 from ..schema.conditions import Clause, Condition
 from ..schema.conditions.comparisons import text_of

@@ -16,8 +16,8 @@ from django.utils.translation import gettext as _
 
 from .. import permissions
 from ..exceptions import ConfigurationError, SchemaError
+from ..live.attribute_checks import attribute_names
 from ..live.attributes import ATTRIBUTES
-from ..live.visitors import attribute_names
 from ..schema import Conditional, shorten
 from ..schema.conditions.conditional import EQUALITIES, EXACT, SHARE, WAFFLE_COOKIE
 from .advice import users_among

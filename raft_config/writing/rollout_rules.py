@@ -17,9 +17,9 @@ from typing import Any, Final
 
 from ..conf import get_config
 from ..exceptions import InvalidCommandError, noop
+from ..live.attribute_checks import check_attributes
 from ..live.rollout import Rollout, finished, widened
 from ..live.setting_state import SettingState, state_in
-from ..live.visitors import check_attributes
 from ..models import MAX_COMMENT_CHARACTERS
 from ..schema import Conditional
 from ..schema.conditions import parse_condition

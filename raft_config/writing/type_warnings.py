@@ -16,8 +16,9 @@ from typing import Any, Final
 
 from django.utils.translation import gettext as _
 
+from ..live.attribute_checks import example_attributes
 from ..live.attributes import ATTRIBUTES, evaluated, query
-from ..live.visitors import example_attributes, for_everybody
+from ..live.visitors import for_everybody
 from ..schema.conditions import Clause
 from ..schema.conditions.comparisons import ORDERS, is_in_order, is_time
 from ..schema.conditions.conditional import EQUALITIES

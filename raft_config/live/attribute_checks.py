@@ -1,0 +1,77 @@
+"""Checks the attributes in a setting's conditions, before they are stored. No read needs this."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from contextlib import suppress
+from typing import Any
+
+from django.core.exceptions import ValidationError
+from django.utils.translation import gettext_lazy as _
+
+from ..conf import close_match, did_you_mean, get_config, name_of
+from ..schema import Conditional, SchemaError
+from ..schema.conditions.conditional import NODE, SHARE, WAFFLE_COOKIE
+from .attributes import ATTRIBUTES, user_model
+from .visitors import dummy_request, examples_from, is_node_built_in
+
+
+def check_attributes(values: Mapping[str, Any]) -> None:
+    """Raise a ValidationError, keyed by setting name, for conditions on unknown attributes."""
+    with_conditions = {
+        name: value
+        for name, value in values.items()
+        if isinstance(value, Conditional) and value.cases
+    }
+    if not with_conditions:
+        return
+    known = attribute_names()
+    if known is None:  # only a real request could tell
+        return
+    errors: dict[str, ValidationError] = {}
+    for name, value in with_conditions.items():
+        with suppress(SchemaError):  # it is reported when the value is cleaned
+            unknown = value.attributes - {SHARE, WAFFLE_COOKIE} - known
+            if unknown:
+                errors[name] = _unknown_attribute_error(min(unknown), known)
+    if errors:
+        raise ValidationError(errors)
+
+
+def _unknown_attribute_error(attribute: str, known: frozenset[str]) -> ValidationError:
+    if known == frozenset(ATTRIBUTES) and not close_match(attribute, ATTRIBUTES):
+        hint = _("Attributes of your own come from %s.") % name_of("CONTEXT")
+    else:
+        hint = did_you_mean(attribute, tuple(known))
+    text = _("Visitors have no attribute %(name)s. %(hint)s")
+    return ValidationError(text, "unknown", {"name": attribute, "hint": hint})
+
+
+def attribute_names() -> frozenset[str] | None:
+    """Return the names of all attributes, or None if finding them requires a real request."""
+    examples = example_attributes()
+    return None if examples is None else frozenset((*ATTRIBUTES, *examples))
+
+
+def example_attributes() -> dict[str, Any] | None:
+    """Return the project's attributes for a dummy request and any user; None if that fails."""
+    config = get_config()
+    user = None
+    if config.user_context:
+        model = user_model()
+        if model is None:
+            return None
+        users = model._default_manager  # noqa: SLF001
+        user = users.first() or users.model()
+    request_attributes = examples_from(config.context, "CONTEXT", dummy_request())
+    user_attributes = examples_from(config.user_context, "USER_CONTEXT", user)
+    if request_attributes is None or user_attributes is None:
+        return None
+    return request_attributes | user_attributes
+
+
+def has_new_forms(value: Conditional) -> bool:
+    """Whether an earlier release would evaluate the conditions differently. Raises SchemaError."""
+    clauses = [clause for _text, condition, _value in value.rules for clause in condition.clauses]
+    tests_node = any(clause.attribute == NODE for clause in clauses) and is_node_built_in()
+    return tests_node or any(clause.is_new for clause in clauses)
