@@ -1,4 +1,4 @@
-"""A rule for named users gives them its value, or the editor is told why it may not."""
+"""A rule for named users gives them its value, or a warning explains what can override it."""
 
 from __future__ import annotations
 

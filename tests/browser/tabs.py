@@ -116,7 +116,7 @@ def running_firefox(profile):
     marionette = pytest.importorskip("marionette_driver.marionette")
     binary = shutil.which("firefox-esr") or shutil.which("firefox")
     if binary is None:
-        pytest.skip("there is no Firefox on the PATH")
+        pytest.skip("Firefox is not installed")
     port = free_ports(1)
     preferences = {**QUIET_FIREFOX, "marionette.port": port}
     lines = [f'user_pref("{name}", {json.dumps(value)});' for name, value in preferences.items()]
