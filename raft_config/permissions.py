@@ -109,6 +109,11 @@ def may_change_all(user: Any, names: Iterable[str]) -> bool:
 
     An undeclared setting has no group, so it requires the permission for all settings.
     """
+    from .state_machine import ROLLOUTS  # noqa: PLC0415 - not needed at startup
+
+    names = set(names)
+    if len(names) > 1:
+        names.discard(ROLLOUTS)  # a scheduled roll-out has this record beside its setting
     settings = schema.declared()
     return all(
         may_change(user, settings[name]) if name in settings else changes_all(user)

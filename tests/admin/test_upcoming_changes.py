@@ -104,3 +104,21 @@ def test_pages_of_a_scheduled_rollout_do_not_show_its_internal_record(editor):
     texts = {url: editor.text(url) for url in (SCHEDULES, HISTORY, cancel)}
     texts["cancelled"] = text_of(editor.send(cancel))
     assert [page for page, text in texts.items() if ROLLOUTS in text] == []
+
+
+@pytest.mark.parametrize("interface", ["admin", "api"])
+@pytest.mark.parametrize(("group", "may_cancel"), [("orders", True), ("look", False)])
+def test_only_editors_of_its_group_cancel_a_scheduled_rollout(staff, interface, group, may_cancel):
+    rollout = rollouts.start("LIMIT", 70, [("10 %", "1d")], apply_at=NOW + timedelta(days=1))
+    eve = staff(f"change_group_{group}", "view_group_orders")
+    cancel = f"{SCHEDULES}{rollout}/cancel/"
+    if interface == "api":
+        response = eve.client.delete(f"/api/settings/schedules/{rollout}/")
+        assert response.status_code == (200 if may_cancel else 403)
+    elif may_cancel:
+        assert cancel in markup_of(eve.get(LIMIT))
+        eve.send(cancel)
+    else:
+        assert cancel not in markup_of(eve.get(LIMIT))
+        eve.post(cancel, {"nonce": "x"}, status=403)
+    assert len(history.scheduled()) == (0 if may_cancel else 1)
