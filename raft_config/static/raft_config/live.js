@@ -9,6 +9,7 @@ const pause = document.getElementById("raft-live-pause");
 const announcement = document.getElementById("raft-live-announcement");
 let isPaused = false;
 let isLoading = false;
+let isSaving = false;
 
 function showState(word) {
   state.textContent = state.dataset[word];
@@ -20,8 +21,11 @@ function headline() {
   return found ? found.lastChild.textContent.trim() : ""; // without its mark
 }
 
-/* Each form with unsaved changes objects to this event. */
-const isAllSaved = () => window.dispatchEvent(new Event("beforeunload", { cancelable: true }));
+function isAllSaved() {
+  if (isSaving) return false; // loading another page now would discard the answer to the save
+  // Each form with unsaved changes objects to this event.
+  return window.dispatchEvent(new Event("beforeunload", { cancelable: true }));
+}
 
 /* The rest of the page is out of date too once the version is another. */
 function mustReload(fresh) {
@@ -73,6 +77,11 @@ pause.addEventListener("click", () => {
   showState(isPaused ? "raftPaused" : "raftFresh");
   refresh();
 });
+
+window.addEventListener("submit", (event) => {
+  if (!event.defaultPrevented) isSaving = true;
+});
+window.addEventListener("pageshow", () => { isSaving = false; });
 
 pause.hidden = false;
 showState("raftFresh");
