@@ -12,7 +12,7 @@ from django.urls import NoReverseMatch, reverse
 from .. import schema
 from ..conf import RaftConfig, did_you_mean, name_of
 from ..conf.loader import wrong_targets
-from ..conf.site import admin_path, admin_sites
+from ..conf.site import admin_path, admin_sites, has_urls
 from ..exceptions import ConfigurationError
 from ..schema.callables import load_callable
 from ..schema.declarative import declared_in, plain_attributes, registry
@@ -207,6 +207,8 @@ def check_flags_in_code(_config: RaftConfig) -> Iterator[CheckMessage]:
 
 
 def _has_url_for_files() -> bool:
+    if not has_urls():
+        return False
     try:
         reverse("raft_config:file", args=["0" * 64, "name"])
     except NoReverseMatch:

@@ -73,9 +73,14 @@ def upload_folders() -> set[Path]:
     return {folder.resolve() for folder in folders}
 
 
+def has_urls() -> bool:
+    """False in a project that serves no pages, where `reverse` raises AttributeError."""
+    return hasattr(settings, "ROOT_URLCONF")
+
+
 def admin_sites() -> list[str]:
     """The names of the admin sites in the project's URLs, Django's own first."""
-    if not hasattr(settings, "ROOT_URLCONF"):
+    if not has_urls():
         return []
     names = get_resolver().app_dict.get("admin", ())
     return sorted(names, key=lambda name: name != "admin")

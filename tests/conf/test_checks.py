@@ -206,6 +206,8 @@ def test_files_need_the_urls_of_the_app(ids, settings):
     assert ids(declared) == []
     settings.ROOT_URLCONF = "tests.support.no_urls"
     assert ids(declared) == ["W038"]
+    del settings.ROOT_URLCONF
+    assert ids(declared) == ["W038"]
 
 
 def test_a_variable_that_cannot_be_read_is_named_and_a_secret_in_it_is_not_shown(
