@@ -33,6 +33,7 @@ def days(start, end=None):
         ([(70, days(1)), (80, days(2, 3))], days(5), True),
         ([(70, days(1)), (80, days(2))], days(5), False),
         ([(70, days(1, 9))], days(5), False),
+        ([(70, days(1, 9))], days(5, 7), False),
         ([(70, days(1, 5))], days(5, 9), False),
         ([(70, days(5))], days(5), False),
         ([(70, days(9))], days(5), False),

@@ -58,7 +58,7 @@ def check_consequences(said, before, after, setting, *, is_cancellation):
             consequence.then.conditional.cases if consequence.then.conditional else (),
         )
         for consequence in said
-        if consequence.at and consequence.then
+        if consequence.at and consequence.then and consequence.kind != "redundant_change"
     ]
     assert all(one in following for one in predicted), f"it says {predicted}, of {following}"
     is_temporary = new_plans[0].until if new_plans else after.end_of(setting)
@@ -70,6 +70,9 @@ def check_consequences(said, before, after, setting, *, is_cancellation):
         )
     assert sum(one.kind in OVERLAP_WARNINGS for one in said) <= 1, f"it warns twice: {kinds}"
 
+    for consequence in said:
+        if consequence.kind == "redundant_change":
+            _check_redundancy(consequence, before, after, setting, start)
     _check_timeline(said, before, after, setting)
     ends = {firing.at for firing in future if firing.is_end}
     dropped = [firing for firing in without if firing.is_end and firing.at not in ends]
@@ -105,6 +108,28 @@ def _served_by(model, setting):
         model.pass_time(at)
         served[seconds(at)] = model.in_force(setting)
     return served
+
+
+def _check_redundancy(warning, before, after, setting, start):
+    """The earlier change exists, and visitors get the same values with or without the new one."""
+    earlier = [
+        (event.at, event.new.plain) for event in future_of(after, setting) if event.at < start
+    ]
+    assert (warning.at, warning.then.value) in earlier, f"it names none of {earlier}"
+    without = _noticeable_changes(before, setting)
+    assert _noticeable_changes(after, setting) == without, "it says that it makes no difference"
+
+
+def _noticeable_changes(model, setting):
+    """Like `_served_by`, but only the times at which visitors get something else."""
+    changes = {}
+    previous = None
+    for at, value in _served_by(model, setting).items():
+        served = (value.plain, value.when)
+        if served != previous:
+            changes[at] = served
+        previous = served
+    return changes
 
 
 def _check_timeline(said, before, after, setting):
