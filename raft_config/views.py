@@ -27,6 +27,7 @@ these views override each of those settings.
 from __future__ import annotations
 
 import logging
+import traceback
 from collections.abc import Callable, Mapping
 from contextlib import nullcontext
 from dataclasses import asdict
@@ -169,6 +170,10 @@ class RpcView(APIView):
         if isinstance(exc, MethodNotAllowed):
             self.headers["Allow"] = "POST"
             return self._reply(405, POST_ONLY)
+        if isinstance(exc, InvalidMessageError):
+            # The error and its frames refer to each other, so the body would stay in memory until
+            # the next garbage collection.
+            traceback.clear_frames(exc.__traceback__)
         refusal = errors.reply_for(exc)
         if refusal is not None:
             status, body = refusal
