@@ -3,6 +3,7 @@
 import base64
 import json
 import logging
+import weakref
 from dataclasses import dataclass, field
 from types import SimpleNamespace
 
@@ -26,6 +27,7 @@ from raft_config.exceptions import (
     ConfigurationError,
     EntryLostError,
     InvalidCommandError,
+    InvalidMessageError,
     InvariantViolatedError,
     MembershipError,
     NotLeaderError,
@@ -361,6 +363,20 @@ def test_a_malformed_message_is_a_signed_400(node, body):
     assert (response.status_code, response.is_signed) == (400, True)
     assert response.json()["error"] == "InvalidMessageError"
     assert node.calls == []
+
+
+def test_malformed_message_is_freed_although_its_error_lives_on(node, monkeypatch):
+    error = InvalidMessageError("It is malformed.")
+    references = []
+
+    def decode(body):
+        content = memoryview(body)
+        references.append(weakref.ref(content))
+        raise error
+
+    monkeypatch.setattr(wire, "decode_envelope", decode)
+    assert post("raft", b"{}").status_code == 400
+    assert [reference() for reference in references] == [None]
 
 
 @pytest.mark.parametrize(
