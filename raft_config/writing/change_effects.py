@@ -476,7 +476,9 @@ class _Change:
         if (earlier.until or math.inf) < (self.command.expires_at or math.inf):
             return
         if not self.trial.timeline.has_spans_of(self.trial.without):
-            return  # for example, its own end cuts the earlier value short
+            return
+        if any(self.cut_short()):
+            return  # while the setting is switched off, the timelines above do not show that
         text = _(
             "This change of %(name)s makes no difference: an earlier scheduled change already "
             "sets it to %(value)s (%(at)s)."

@@ -47,6 +47,15 @@ def test_change_is_redundant_if_an_earlier_one_gives_its_value_throughout(schedu
     assert ("redundant_change" in [effect.kind for effect in consequences]) is warns
 
 
+@pytest.mark.parametrize(("period", "warns"), [(days(5, 9), True), (days(5, 7), False)])
+def test_switched_off_setting_is_judged_by_its_values_once_resumed(period, warns):
+    config.set("OPEN", False)
+    config.set("OPEN", True, **days(1, 9))
+    config.switch_off("OPEN")
+    consequences = ChangePlan({"OPEN": True}, **period).effects().consequences
+    assert ("redundant_change" in [effect.kind for effect in consequences]) is warns
+
+
 def test_warning_links_to_the_earlier_change_if_the_editor_may_cancel_it(editor, monkeypatch):
     config.set("LOOSE", 2, **days(1))
     earlier = proposals.propose({"LIMIT": 70}, **days(1)).index
