@@ -29,6 +29,7 @@ def test_temporary_value_over_another_goes_back_to_the_lasting_one(editor):
     assert "Then back to 10." in text_of(editor.send(LIMIT, LIMIT="30", expires_at=moment(hours=3)))
 
 
+@pytest.mark.slow
 def test_change_that_is_scheduled_during_a_rollout_is_shown_without_its_step(editor):
     rollouts.start("LIMIT", 50, [("10 %", "1h")])
     assert "keeps its conditions" in review(editor, LIMIT="8")
@@ -107,6 +108,7 @@ def test_present_value_can_be_planned_to_return(editor):
     assert "LIMIT 6 → to 10" in editor.text(SCHEDULES)
 
 
+@pytest.mark.slow
 def test_review_of_a_reset_shows_the_conditions_that_it_removes(editor):
     config.LIMIT = Conditional(10, {"staff": 50})
     assert "For staff: 50. Else: 10. 10 (default)" in review(editor, reset__LIMIT="on")
@@ -144,6 +146,7 @@ def test_the_sentence_shows_the_value_while_its_end_is_half_typed(editor):
     assert "valid" not in sentence
 
 
+@pytest.mark.slow
 def test_times_work_in_a_project_without_time_zones(editor, settings):
     settings.USE_TZ = False
     assert "Then back to 10." in text_of(editor.send(LIMIT, LIMIT="8", expires_at=moment(hours=1)))

@@ -78,6 +78,7 @@ def test_the_input_shows_what_is_stored(
     assert (config["KEY"], config.source("KEY")) == (value, "cluster")
 
 
+@pytest.mark.slow
 def test_adding_a_line_does_not_replace_the_list(editor, retype):
     retype(["17", "ada"], IDS)
     typed = editor.form(OWN_PAGE)["value-KEY"] + "\n42"
@@ -111,6 +112,7 @@ def test_rules_are_corrected_on_its_own_page_and_not_lost_in_the_list(editor, re
     )
 
 
+@pytest.mark.slow
 def test_a_scheduled_change_is_corrected_in_its_editor(editor, retype):
     retype(["17", "ada"], IDS, apply_at=timezone.now() + dt.timedelta(1))
     url = f"{SCHEDULES}{history.scheduled()[0].schedule_id}/edit/"
@@ -128,6 +130,7 @@ def test_an_editor_of_one_group_sees_a_list_but_not_what_may_have_been_a_passwor
     assert editor.form(OWN_PAGE)["value-KEY"] == "ada"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("default", ["", "Health\nOther"])
 def test_a_string_that_is_declared_as_in_constance_takes_several_lines(editor, settings, default):
     settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"KEY": (default, "One per line")}}
@@ -154,6 +157,7 @@ def test_such_a_string_is_saved_without_the_line_breaks_around_it(
     assert stored == config.KEY
 
 
+@pytest.mark.slow
 def test_such_a_string_keeps_its_line_break_while_nobody_edits_it(editor, settings):
     declared = {"KEY": ("Regards\n", "Ends a mail"), "LIMIT": Setting(10)}
     settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}

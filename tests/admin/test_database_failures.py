@@ -73,6 +73,7 @@ def test_the_page_carries_a_secret_without_showing_it(editor, settings):
     assert config.KEY == "hunter2"
 
 
+@pytest.mark.slow
 def test_a_preview_that_is_sent_again_is_still_a_preview(editor):
     form = changed(editor.form(LIMIT), LIMIT="30", _preview="1")
     with our_tables_fail():

@@ -159,6 +159,7 @@ def test_widget_that_looks_its_value_up_gets_the_name_of_its_setting(editor, dec
     assert config.LIMIT == 11
 
 
+@pytest.mark.slow
 def test_widget_with_a_second_input_is_asked_whether_it_was_changed(editor, declare):
     declare(Setting("abc", type=lambda: forms.CharField(widget=StarsAndMore)))
     editor.send(LIST, value__KEY_more="d")

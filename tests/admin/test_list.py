@@ -110,6 +110,7 @@ def test_row_tells_the_value_and_who_changed_it_last(editor, elsewhere):
     assert "<time datetime=" in row
 
 
+@pytest.mark.slow
 def test_reset_and_undo_are_on_the_settings_page_and_not_in_its_row(editor, elsewhere):
     elsewhere(LIMIT=20)
     row = rows(editor.get(LIST))["LIMIT"]
@@ -119,6 +120,7 @@ def test_reset_and_undo_are_on_the_settings_page_and_not_in_its_row(editor, else
     assert "Undo" in page
 
 
+@pytest.mark.slow
 def test_label_replaces_the_name_in_code_which_the_search_still_finds(editor, settings):
     declared = {
         "MAX_QTY": Setting(1, label="Basket size"),

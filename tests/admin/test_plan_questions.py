@@ -103,6 +103,7 @@ def test_the_sentence_beside_save_announces_the_question(editor):
     assert "500 until" not in sentence.text
 
 
+@pytest.mark.slow
 def test_a_reading_is_not_saved_over_a_change_made_meanwhile(editor):
     plan(500, None, 9)
     question = editor.send(LIMIT, 200, LIMIT="5", expires_at=typed(2))
@@ -130,6 +131,7 @@ def test_a_correction_can_be_requested_or_made_in_an_emergency(
     assert served() == [(None, 5), (2, 10)]
 
 
+@pytest.mark.slow
 def test_beside_an_older_node_there_is_only_one_reading(editor, monkeypatch):
     monkeypatch.setattr(type(get_node()), "all_speak", lambda _node, version: version < 5)
     plan(500, None, 9)
@@ -230,6 +232,7 @@ def test_a_plan_that_was_cancelled_meanwhile_can_be_saved_as_a_new_one_with_its_
     assert history.timeline("LIMIT").spans[1].state.cases == (("staff", 1),)
 
 
+@pytest.mark.slow
 def test_a_conflict_in_the_form_of_a_plan_that_is_gone_names_the_colleague(editor):
     schedule_id = plan(20, 1)
     form = open_plan(editor, schedule_id)
@@ -278,6 +281,7 @@ def test_the_form_of_a_plan_that_is_gone_changes_only_what_its_user_may_change(e
     assert history.scheduled() == []
 
 
+@pytest.mark.slow
 def test_the_form_of_a_running_value_has_no_start(editor):
     running = open_plan(editor, plan(20, None, 9)).text
     scheduled = open_plan(editor, plan(30, 10, 12)).text

@@ -110,6 +110,7 @@ def test_beside_a_node_of_0_2_0_the_review_says_that_the_longer_sale_ends(editor
     assert served() == [(None, 20), (2, 50), (3, 10)]
 
 
+@pytest.mark.slow
 def test_a_copy_that_0_2_0_stored_goes_on_and_is_named_when_its_sale_is_shortened(editor):
     sale = plan(20, 1, 9)
     plan(50, 2, 3)
@@ -164,11 +165,13 @@ def test_an_offer_that_is_out_of_date_saves_nothing(editor):
     assert served() == [(None, 10), (1, 21), (9, 10)]
 
 
+@pytest.mark.slow
 def test_a_plan_with_other_settings_is_not_offered_for_replacement(editor):
     plan(20, 1, 9, SITE_NAME="Sale")
     assert offers(review(editor, 50, 2, 10)) == {}
 
 
+@pytest.mark.slow
 def test_an_overlap_of_two_settings_has_their_bars_and_one_warning(editor):
     plan(20, 1, 9, SITE_NAME="Sale")
     times = {"apply_at": typed(2), "expires_at": typed(10)}

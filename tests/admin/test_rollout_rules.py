@@ -29,11 +29,13 @@ def result():
     return rollouts.status("LIMIT").state, list(current_state("LIMIT").cases)
 
 
+@pytest.mark.slow
 def test_only_the_rule_of_the_rollout_is_marked(editor):
     page = markup_of(editor.get(LIMIT))
     assert re.findall(r'number="(\d)" data-raft-rollout-rule', page) == ["1"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("typed", "other"),
     [(KEEP_OUT, [GERMAN, OUT]), ({"then__0": "20"}, [("language is de", 20)]), ({"if__0": ""}, [])],
@@ -91,6 +93,7 @@ def test_temporary_edit_interrupts_it_after_a_warning(editor):
     assert result() == ("interrupted", [GERMAN, OUT, ("10 %", 20)])
 
 
+@pytest.mark.slow
 def test_step_during_the_edit_is_no_conflict_and_a_double_click_does_no_harm(editor):
     form = changed(editor.form(LIMIT), **KEEP_OUT)
     rollouts.next_step("LIMIT")
@@ -100,6 +103,7 @@ def test_step_during_the_edit_is_no_conflict_and_a_double_click_does_no_harm(edi
     assert result() == ("running", [GERMAN, OUT, ("50 %", 20)])
 
 
+@pytest.mark.slow
 def test_rule_that_becomes_a_step_during_the_edit_is_kept_once(editor):
     config.LIMIT = Conditional(10, {"staff": 20})
     rollouts.start("LIMIT", 20, [("10 %", "1h"), ("staff", "1h")])
@@ -111,6 +115,7 @@ def test_rule_that_becomes_a_step_during_the_edit_is_kept_once(editor):
     assert result() == ("taken back", [("staff", 20), OUT])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("choice", "other"), [("mine", [GERMAN, OUT]), ("theirs", [])])
 def test_edit_by_a_colleague_is_a_conflict_that_keeps_the_current_step(editor, choice, other):
     form = changed(editor.form(LIMIT), **KEEP_OUT)
@@ -153,6 +158,7 @@ def test_edit_needs_its_approval_but_the_offered_take_back_does_not(
     assert result() == ("taken back", [GERMAN, OUT])
 
 
+@pytest.mark.slow
 def test_page_says_who_keeps_the_value_after_a_take_back(editor):
     editor.send(LIMIT, if__2="staff", then__2="20")
     rollouts.take_back("LIMIT")

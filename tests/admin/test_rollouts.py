@@ -40,6 +40,7 @@ def test_editor_starts_it_with_the_suggested_steps_and_moves_it_on_to_everybody(
     assert (config.LIMIT, rollouts.status("LIMIT").changes[0].note.user) == (20, "admin")
 
 
+@pytest.mark.slow
 def test_headline_of_a_rollout_that_an_editor_took_back_says_so(editor):
     rollouts.start("LIMIT", 20, [("50 %", "1h")])
     rollouts.take_back("LIMIT")
@@ -111,6 +112,7 @@ def test_old_page_takes_no_second_step_but_can_take_it_back(editor):
     assert "No roll-out of LIMIT is under way" in press(editor, "pause", 200, old)
 
 
+@pytest.mark.slow
 def test_timeline_draws_both_rates_and_says_why_it_was_taken_back(editor):
     rollouts.start("LIMIT", 20, [("50 %", "1h")])
     supervisor = Supervisor()

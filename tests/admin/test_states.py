@@ -78,6 +78,7 @@ def test_filter_for_scheduled_changes_finds_a_running_temporary_value_too(editor
     assert list(rows(editor, "?state=scheduled")) == ["LIMIT", "LOOSE"]
 
 
+@pytest.mark.slow
 def test_value_that_the_code_can_no_longer_read_needs_attention(editor, settings):
     config.LIMIT = 20
     declared = {"LOOSE": Setting(1), "LIMIT": Setting("text")}

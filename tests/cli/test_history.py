@@ -342,6 +342,7 @@ def test_change_that_was_overtaken_meanwhile_is_refused_whole(action, overtaken,
     assert (config.MAX_ITEMS, config.NOTE) == (77, "")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("verb", "title"), [("revert", "Reverted"), ("restore", "Restored")])
 def test_going_back_has_the_given_reason_or_else_says_what_it_is(verb, title):
     first, second = config.set("MAX_ITEMS", 30), config.set("MAX_ITEMS", 40)

@@ -144,6 +144,7 @@ def in_share(name):
     return {number for number in range(100) if config.context(user=f"user{number}")[name]}
 
 
+@pytest.mark.slow
 def test_share_keeps_its_visitors_through_its_whole_life(deploy, tmp_path):
     deploy(OLD=Setting(default=False))
     do("set", "OLD", "off", "--when", "30 %", "on")
@@ -164,6 +165,7 @@ def test_share_keeps_its_visitors_through_its_whole_life(deploy, tmp_path):
         assert in_share("NEW") == visitors
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("corrected_by", ["prune", "leader"])
 def test_share_that_an_earlier_release_stored_keeps_its_visitors(deploy, monkeypatch, corrected_by):
     deploy(NEW=Setting(default=False, renamed_from="OLD"))

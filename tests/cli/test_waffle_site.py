@@ -293,6 +293,7 @@ def test_import_prints_the_command_that_restores_overridden_rules(site, flag, ev
     assert run("import_waffle", "--overwrite", *TENANTS).lines[-1] == "Nothing to copy"
 
 
+@pytest.mark.slow
 def test_rules_of_a_paused_flag_can_be_stored_until_it_is_resumed(site):
     ada = User.objects.create(username="ada")
     site.Flag.objects.create(name="plan", everyone=False).users.add(ada)

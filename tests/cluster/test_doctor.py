@@ -434,6 +434,7 @@ def test_peer_has_left_this_node_out_only_if_it_has_founded_an_empty_cluster_wit
     assert ("left-out-of-peers" in wrong()) is is_left_out
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("owner", "is_second_copy"),
     [({"has_changes": True}, True), ({"has_changes": False}, False)],

@@ -52,6 +52,7 @@ def test_history_shows_a_typed_comment_as_it_was_typed(history_in_german, typed)
     assert typed in history_in_german()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("origin", ["rollout", "guard"])
 def test_history_translates_the_comment_of_a_rollout(history_in_german, origin):
     proposals.propose({"FEE": 6}, comment="Roll-out finished.", origin=origin)

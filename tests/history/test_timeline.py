@@ -198,6 +198,7 @@ def test_an_edit_of_a_plan_that_was_cancelled_meanwhile_changes_nothing():
     assert history.scheduled() == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("verb", "value"),
     [

@@ -366,6 +366,7 @@ def test_change_waits_only_for_a_member_whose_release_is_unknown(node, monkeypat
     assert clock.monotonic() == pytest.approx(5 if waits else 1, abs=0.3)
 
 
+@pytest.mark.slow
 def test_change_waits_for_a_node_that_joins_before_its_web_server_answers(node, monkeypatch):
     elect(node)
     node.transport.down = {"d"}

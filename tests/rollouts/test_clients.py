@@ -52,6 +52,7 @@ def test_health_check_is_one_visitor_and_passes_no_step(supervisor):
     assert rollouts.status("CART").state == "finished"
 
 
+@pytest.mark.slow
 def test_many_clients_without_cookies_pass_it_also_behind_a_proxy(supervisor):
     for number in range(200):
         get(HTTP_X_FORWARDED_FOR=f"192.0.2.{number // 2}, 10.0.0.1")

@@ -125,6 +125,7 @@ def test_take_back_drops_an_absorbed_rule_that_an_exception_overrides():
     assert cases() == [("5 %", False), OUT, IN]
 
 
+@pytest.mark.slow
 def test_exception_goes_before_a_leftover_share_which_the_next_step_widens():
     config.BETA = Conditional(False, {"30 %": True}, salt="an earlier name")
     before = visit("BETA", VISITORS)
@@ -234,6 +235,7 @@ def test_edit_waits_for_its_approval_and_a_step_makes_the_request_stale(deploy):
     assert cases() == [IN, ("50 %", True)]
 
 
+@pytest.mark.slow
 def test_edit_after_a_rename_keeps_the_visitors_and_the_timer(deploy):
     start("50 %")
     before = visit("BETA", VISITORS), rollouts.status("BETA").due_at

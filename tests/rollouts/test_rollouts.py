@@ -288,6 +288,7 @@ def test_start_and_skipping_need_an_approval_but_planned_steps_and_stopping_do_n
     assert config.source("LIMIT") == "default"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("before", [[], [("staff", 50)]])
 def test_value_scheduled_meanwhile_does_not_bring_back_what_was_taken_back(before, caplog):
     config.LIMIT = Conditional(20, before)

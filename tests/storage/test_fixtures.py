@@ -74,6 +74,7 @@ def test_member_of_a_cluster_refuses_a_dump_of_its_tables(one_of_three, dump):
     call_command("loaddata", path, exclude=["raft_config"], verbosity=0)
 
 
+@pytest.mark.slow
 def test_member_whose_database_is_loaded_into_an_empty_one_stays_the_same(one_of_three, dump):
     """The others know it by its incarnation."""
     elect(one_of_three)

@@ -482,6 +482,7 @@ def test_a_chunk_beyond_the_end_of_its_snapshot_is_refused():
         )
 
 
+@pytest.mark.slow
 @given(st.data())
 def test_no_damage_raises_anything_else(data):
     body = bytearray(encode_envelope(envelope(data.draw(st.sampled_from(list(GOLDEN))))))

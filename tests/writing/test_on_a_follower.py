@@ -186,6 +186,7 @@ def test_without_a_leader_a_dry_run_works_and_warns(behind, capsys, command):
     assert capsys.readouterr().err.count("may be old") == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("path", "body"),
     [

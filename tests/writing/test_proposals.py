@@ -231,6 +231,7 @@ def test_next_attempt_goes_to_the_leader_that_is_known_by_then(node):
     assert values(node) == {"LIMIT": 20}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "error", [InvalidCommandError("too large"), ConflictError(("LIMIT",))], ids=repr
 )
