@@ -5,6 +5,7 @@ Each test damages a cluster of real nodes, and lets this operator begin on each 
 
 from __future__ import annotations
 
+import json
 import re
 import sqlite3
 from contextlib import closing
@@ -51,6 +52,26 @@ def restore(nodes: Cluster, *node_ids: str, whole_disk: bool = True) -> None:
         database.with_name("yesterday").replace(database)
 
 
+def node_row(database: Path) -> sqlite3.Row:
+    with closing(sqlite3.connect(database)) as connection:
+        connection.row_factory = sqlite3.Row
+        return connection.execute("SELECT * FROM raft_config_node").fetchone()
+
+
+def would_recognise_copies(nodes: Cluster, *node_ids: str) -> bool:
+    """Whether each other node knows of a save that the backups of these nodes lack.
+
+    A node applies a change before its answer reaches the leader, so being level is not enough.
+    """
+    copies = [node_row(file_of(nodes, node_id).with_name("yesterday")) for node_id in node_ids]
+    for witness in nodes.agents.keys() - set(node_ids):
+        known_saves = json.loads(node_row(file_of(nodes, witness))["peer_saves"])
+        for copy in copies:
+            if known_saves.get(copy["incarnation"], 0) <= copy["durable_saves"]:
+                return False
+    return True
+
+
 @pytest.mark.follows("database-replaced", "With `no-quorum`, if starting", "With `older-copy`")
 @pytest.mark.parametrize("first", "abc")
 @pytest.mark.parametrize("wiped", ["c", "bc"])
@@ -79,6 +100,7 @@ def test_older_copies_lose_no_setting(
     start(nodes, *restored)
     assert "error" not in nodes.agents["a"].ask(set="new")
     wait_for(nodes.are_level)
+    wait_for(lambda: would_recognise_copies(nodes, *restored))
     stop(nodes, *"abc")
     restore(nodes, *restored)
     start(nodes, *"abc")
