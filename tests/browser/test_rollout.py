@@ -58,3 +58,6 @@ def test_page_does_not_reload_itself_during_a_slow_save(person):
     ada.press("Pause")
     assert methods[:2] == ["POST", "answered"]
     assert "Roll-out paused" in ada.text()
+
+    ada.page.unroute_all()
+    ada.press("Take back")  # other tests use this setting of the same demo
