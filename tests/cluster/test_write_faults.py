@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from contextlib import nullcontext, suppress
+from unittest.mock import Mock
 
 import pytest
 from django.db import DatabaseError, OperationalError, ProgrammingError, connection
@@ -49,6 +50,21 @@ def test_every_interface_says_why_the_database_cannot_be_written(
     assert wanted.text in doctor.out
     assert wanted.text in status.out
     assert page.context["cluster"].summary == wanted
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("database", "wakes"), [(nullcontext, True), (locked, False)])
+def test_doctor_wakes_a_resting_node_unless_that_would_wait_for_a_lock(
+    leader, peers, monkeypatch, database, wakes
+):
+    peers.answers["probe"] = lambda **_: {"address": "http://a.test/raft", "problem": ""}
+    execute("UPDATE raft_config_node SET rest_seconds = 5")
+    wake = Mock()
+    monkeypatch.setattr(leader, "wake_and_wait", wake)
+    with database():
+        doctor = run(command="raft_doctor")
+    assert wake.called is wakes
+    assert ("database-locked" in doctor.out) is not wakes
 
 
 @pytest.mark.slow

@@ -116,6 +116,7 @@ def test_node_catches_up_as_the_role_that_owns_the_tables(shared: Cluster, serve
 
 @pytest.mark.follows("database-locked")
 def test_node_catches_up_once_the_open_session_is_ended(shared: Cluster, server: Server) -> None:
+    shared.wait_for_rest()
     with closing(server.shell()) as forgotten, server.shell() as shell:
         forgotten.execute("SELECT * FROM raft_config_node FOR UPDATE")
         change(shared, "a", "ended")

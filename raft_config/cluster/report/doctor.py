@@ -32,6 +32,7 @@ from ...schema import Conditional, DecryptionError, SchemaError, Setting
 from ...schema.encryption import key_ids
 from ...storage.former_database import left_behind
 from ...storage.summary import NodeSummary
+from ...storage.vendors import WriteFault
 from ...storage.write_faults import require_readable
 from ...transport.calls import Probe, read_reply
 from ...transport.client import HttpTransport
@@ -105,7 +106,8 @@ def _examine(node: Node) -> list[Finding]:
         return _with_project(node, results, DeclarationComparison({}, is_complete=True))
     with suppress(*CANNOT_TAKE_PART):  # reported as a finding
         node.lead_if_alone()
-    node.wake_and_wait()
+    if node.state.is_resting and not _is_locked(node):  # waking would wait for the lock
+        node.wake_and_wait()
     observed = combine(node, query_others(node, members_and_peers(node)))
     if observed.own.is_rolled_back:
         return diagnose(observed)
@@ -119,6 +121,10 @@ def _examine(node: Node) -> list[Finding]:
     if isinstance(node, EtcdNode):
         results.extend(_check_etcd(node))
     return results
+
+
+def _is_locked(node: Node) -> bool:
+    return node.storage.write_fault(trial=True) is WriteFault.LOCKED
 
 
 def _with_project(
