@@ -50,7 +50,7 @@ class Failure:
         if "raft_config_" not in sql:
             return run(sql, parameters, many, context)
         self._is_our_transaction = context["connection"].in_atomic_block
-        is_commit = not (self._is_our_transaction or sql.startswith("SELECT"))
+        is_commit = not (self._is_our_transaction or sql.lstrip().startswith("SELECT"))
         return self._attempt(sql, lambda: run(sql, parameters, many, context), is_commit=is_commit)
 
     def _commit(self, commit):
