@@ -1,4 +1,4 @@
-"""The table of all management commands for docs/cli.md, from their parsers."""
+"""The reference of all management commands for docs/cli.md, from their parsers."""
 
 from __future__ import annotations
 
@@ -17,25 +17,44 @@ COMMANDS = Path(__file__).resolve().parent.parent / "raft_config" / "management"
 EXAMPLES: Final = Path(__file__).with_name("command_examples.txt")
 OF_DJANGO: Final = {action.dest for action in BaseCommand().create_parser("", "")._actions}  # noqa: SLF001
 COMMON: Final = 5
-"""An option that so many commands have is explained once, in a table of its own."""
+"""An option that so many commands have is explained once, in a list of its own."""
 
 Row = tuple[str, str, list[argparse.Action]]
 
 
 def commands() -> str:
-    """One row for each command and action, with the options that few others have."""
+    """A section for each command and action."""
     rows = list(_rows())
     common = _common(rows)
-    lines = []
-    for name, does, options in rows:
-        usage = " ".join(
-            [name, *(_usage(action) for action in options if not action.option_strings)]
-        )
-        own = [action for action in options if action.help and action.help not in common]
-        explained = "<br>".join(f"`{_usage(action)}`: {action.help}" for action in own)
-        explained = explained.replace("%%", "%")  # as argparse prints it
-        lines.append(f"| `{usage}` | {does}<br>Example: `{_example(name)}` | {explained} |")
-    return "\n".join(["| command | what it does | arguments |", "|---|---|---|", *lines])
+    return "\n\n".join(_section(row, common) for row in rows)
+
+
+def _section(row: Row, common: dict[str, argparse.Action]) -> str:
+    """Explain the command's own arguments, and only name the common options that it has."""
+    name, purpose, arguments = row
+    positional = [_usage(argument) for argument in arguments if not argument.option_strings]
+    usage = " ".join([name, *positional])
+    paragraphs = [f"### `{name}`", _sentence(purpose)]
+    if positional:
+        paragraphs.append(f"Usage: `{usage}`")
+    paragraphs.append(f"Example: `{_example(name)}`")
+
+    own = [argument for argument in arguments if argument.help and argument.help not in common]
+    if own:
+        paragraphs.append("\n".join(_list_item(argument) for argument in own))
+    shared = [f"`{option.option_strings[-1]}`" for option in arguments if option.help in common]
+    if shared:
+        paragraphs.append(f"[Common options](#common-options): {', '.join(sorted(shared))}")
+    return "\n\n".join(paragraphs)
+
+
+def _sentence(text: str) -> str:
+    return text[0].upper() + text[1:].removesuffix(".") + "."
+
+
+def _list_item(argument: argparse.Action) -> str:
+    meaning = str(argument.help).replace("%%", "%")  # as argparse prints it
+    return f"- `{_usage(argument)}`: {meaning}"
 
 
 def _example(name: str) -> str:
@@ -49,17 +68,9 @@ def _example(name: str) -> str:
 
 
 def common_options() -> str:
-    """The options that many commands have, and these commands."""
-    rows = list(_rows())
-    lines = []
-    for meaning, option in _common(rows).items():
-        having = [name for name, _, own in rows if any(action.help == meaning for action in own)]
-        lacking = [name for name, _, _ in rows if name not in having]
-        shorter = min(having, lacking, key=len)
-        names = ", ".join(f"`{name.removeprefix('raft_config ')}`" for name in shorter)
-        where = names if shorter is having else f"all except {names}"
-        lines.append(f"| `{_usage(option)}` | {meaning} | {where} |")
-    return "\n".join(["| option | meaning | commands |", "|---|---|---|", *sorted(lines)])
+    """The options that many commands have."""
+    options = _common(list(_rows())).values()
+    return "\n".join(sorted(_list_item(option) for option in options))
 
 
 def _common(rows: list[Row]) -> dict[str, argparse.Action]:
@@ -95,7 +106,6 @@ def _usage(option: argparse.Action) -> str:
     """An argument as it is typed."""
     metavar = option.metavar or "|".join(option.choices or ()) or option.dest.upper()
     value = " ".join(metavar) if isinstance(metavar, tuple) else metavar
-    value = value.replace("|", "\\|")  # which would end the cell
     if option.option_strings:
         return " ".join([option.option_strings[-1], *([] if option.nargs == 0 else [value])])
     value += " ..." * (option.nargs in ("*", "+"))

@@ -14,7 +14,7 @@ from typing import Final
 from .messages import PACKAGE, in_template
 
 PAGES: Final = [PACKAGE.parent / "docs" / name for name in ("messages.md", "cluster-messages.md")]
-QUOTED: Final = re.compile(r"^    - (.+)\n", re.MULTILINE)
+QUOTED: Final = re.compile(r"^- (.+)\n", re.MULTILINE)
 """A message below an entry of the page."""
 
 PLACEHOLDER: Final = re.compile(r"%(\(\w+\))?[.\d]*[a-z]")
@@ -82,9 +82,12 @@ def findings(subjects: Iterable[str]) -> str:
         remedies[f"{ast.unparse(node.target)}.remedy"] = remedy
         advice = ast.literal_eval(below.value) if isinstance(below, ast.Expr) else ""
         meaning, _, avoid = " ".join(advice.split()).partition("Do not ")
-        entry = f"- **{_text_of(text)}** (`{_text_of(code)}`) {meaning.strip()} **Do:** {remedy}"
-        entries.append(f"{entry} **Do not** {avoid}" if avoid else entry)
-    return "\n".join(entries)
+        if avoid:
+            remedy += f" **Do not** {avoid}"
+        entries.append(
+            f"### `{_text_of(code)}`\n\n**{_text_of(text)}**\n\n{meaning.strip()} **Do:** {remedy}"
+        )
+    return "\n\n".join(entries)
 
 
 def _finding_in(node: ast.AST) -> ast.Call | None:

@@ -316,8 +316,9 @@ def test_readme_leads_to_every_page() -> None:
 
 
 def test_option_with_a_meaning_of_its_own_is_listed_with_its_command() -> None:
-    (row,) = re.findall(r"\| `raft_config explain.*", (ROOT / "docs/cli.md").read_text())
-    assert "--user" in row
+    page = (ROOT / "docs/cli.md").read_text()
+    (section,) = re.findall(r"### `raft_config explain`\n(.*?)\n###", page, re.DOTALL)
+    assert "\n- `--user NAME`: " in section
 
 
 def test_comparison_counts_the_types_that_there_are() -> None:

@@ -8,13 +8,15 @@ from pathlib import Path
 
 import pytest
 from django.core.management import get_commands
+from markdown.extensions.toc import slugify
 
 from raft_config.cluster.report import findings
 from raft_config.cluster.report.finding_types import FindingType, Level
 from tools.operator_messages import PAGES, QUOTED, strings
 
 TEXT = "".join(page.read_text("utf-8") for page in PAGES)
-ENTRIES = re.findall(r"^- .+\n(?:  .+\n)*", TEXT, re.MULTILINE)
+ENTRIES = re.findall(r"^### (.+)\n\n((?:[^#<\n].*\n+)+)", TEXT, re.MULTILINE)
+"""The heading and the text of each entry. The heading of a finding is its code."""
 
 
 @pytest.mark.slow
@@ -31,15 +33,22 @@ def test_every_finding_that_is_no_good_news_has_an_entry() -> None:
         if isinstance(finding_type, FindingType)
     ]
     codes = {finding_type.code for finding_type in types if finding_type.level is not Level.OK}
-    assert set(re.findall(r"\*\* \(`([\w-]+)`\) [^ *]", TEXT)) == codes
+    explained = re.findall(r"^### `([\w-]+)`\n\n\*\*.+\*\*\n\n[^ *]", TEXT, re.MULTILINE)
+    assert set(explained) == codes
 
 
 def test_every_entry_has_a_message_a_meaning_and_a_remedy() -> None:
-    assert QUOTED.findall("".join(ENTRIES)) == QUOTED.findall(TEXT)
-    for entry in ENTRIES:
-        advice = " ".join(QUOTED.sub("", entry).split())
-        assert re.fullmatch(r"- .+ \*\*Do:\*\* .+", advice)
-        assert entry.startswith("- **") or QUOTED.search(entry)
+    texts = [text for _, text in ENTRIES]
+    assert QUOTED.findall("".join(texts)) == QUOTED.findall(TEXT)
+    for text in texts:
+        advice = " ".join(QUOTED.sub("", text).split())
+        assert re.fullmatch(r".+ \*\*Do:\*\* .+", advice)
+        assert text.startswith("**") or QUOTED.search(text)
+
+
+def test_every_entry_has_a_heading_of_its_own_to_link_to() -> None:
+    anchors = {slugify(heading, "-") for heading, _ in ENTRIES}
+    assert len(anchors) == len(ENTRIES) == TEXT.count("**Do:**")
 
 
 @pytest.mark.slow
@@ -53,15 +62,18 @@ def test_every_remedy_is_followed_by_a_test() -> None:
         if isinstance(node, ast.Call) and ast.unparse(node.func) == "pytest.mark.follows"
         for name in node.args
     }
-    entries = [" ".join(entry.split()) for entry in ENTRIES]
-    named = {
-        name: [
-            entry for entry in entries if entry.startswith(f"- {name}") or f"** (`{name}`)" in entry
-        ]
-        for name in names
-    }
+    named = {name: headings_for(name) for name in names}
     assert [name for name in names if len(named[name]) != 1] == []
-    assert [entry[:100] for entry in entries if [entry] not in named.values()] == []
+    assert [heading for heading, _ in ENTRIES if [heading] not in named.values()] == []
+
+
+def headings_for(name: str) -> list[str]:
+    """The entries with this code, or whose text begins with these words."""
+    return [
+        heading
+        for heading, text in ENTRIES
+        if heading == f"`{name}`" or " ".join(text.split()).startswith(name)
+    ]
 
 
 def test_every_command_on_the_page_exists() -> None:
