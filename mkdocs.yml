@@ -73,6 +73,7 @@ nav:
       - cli.md
       - api.md
       - openfeature.md
+      - without-django.md
       - reference.md
       - limits.md
       - guard.md

@@ -1,4 +1,4 @@
-"""The entries of docs/python.md: the signature and the docstring of each name that it lists.
+"""The entries of the Python reference: the signature and the docstring of each name that it lists.
 
 A line of the list is `dotted.name`, or `dotted.name: member, member`. For an object that programs
 receive and do not import, `dotted.name as A heading: member, member`. For a class that programs
@@ -15,6 +15,7 @@ import griffe
 
 from .messages import PACKAGE
 
+PAGES: Final = ("python.md", "without-django.md")
 LINE: Final = re.compile(r"^(raft_config[\w.]+)(\(\))?(?: as (.+?))?(?:: (.+))?$", re.MULTILINE)
 LISTS: Final = re.compile(r"<!-- made by tools/pages.py: names\n(.*?)-->", re.DOTALL)
 
@@ -39,9 +40,13 @@ def entries(lines: str) -> list[Entry]:
     ]
 
 
-def entries_of_page() -> list[Entry]:
-    page = (PACKAGE.parent / "docs" / "python.md").read_text("utf-8")
-    return entries("".join(LISTS.findall(page)))
+def reference_text() -> str:
+    """The text of all pages that list public names."""
+    return "\n".join((PACKAGE.parent / "docs" / page).read_text("utf-8") for page in PAGES)
+
+
+def listed_entries() -> list[Entry]:
+    return entries("".join(LISTS.findall(reference_text())))
 
 
 def names(lines: str) -> str:

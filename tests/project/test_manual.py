@@ -9,10 +9,11 @@ import yaml
 
 import raft_config
 from raft_config import core, memory
+from tools.public_names import reference_text
 
 from .test_docs import PAGES_OF_DOCS, ROOT, snippets
 
-PAGE = (ROOT / "docs/python.md").read_text()
+PAGE = reference_text()
 PUBLIC = {
     *re.findall(r"^### (raft_config\S+)", PAGE, re.MULTILINE),
     *(f"raft_config.signals.{name}" for name in re.findall(r"^### `(\w+)`$", PAGE, re.MULTILINE)),

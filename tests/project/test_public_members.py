@@ -1,4 +1,4 @@
-"""Each member that docs/python.md lists exists on the object that a program really gets."""
+"""Each member that the reference lists exists on the object that a program really gets."""
 
 from datetime import timedelta
 from unittest import mock
@@ -20,9 +20,9 @@ from raft_config import (
     rollouts,
 )
 from raft_config.memory import MemoryNetwork, MemoryNode
-from tools.public_names import entries_of_page
+from tools.public_names import listed_entries
 
-MEMBERS = {entry.path.split(".")[-1]: entry.members for entry in entries_of_page() if entry.members}
+MEMBERS = {entry.path.split(".")[-1]: entry.members for entry in listed_entries() if entry.members}
 
 
 @pytest.fixture
