@@ -24,9 +24,11 @@ from django.views import View
 from .compat import is_api_request
 from .exceptions import ConfigurationError
 from .live import config
+from .live.cache import state
+from .live.pins import current
 from .live.private_pages import PrivatePage
 from .live.visitors import served_visitor, visiting, visitor_of
-from .schema import declared
+from .schema import Conditional, declared
 from .schema.flag_names import declared_name
 from .schema.flag_names import setting_name as setting_name  # noqa: PLC0414 - programs import it
 from .schema.text import parse_boolean
@@ -73,7 +75,15 @@ def _is_on(value: object) -> bool:
     if isinstance(plain, str):
         with suppress(ValueError):
             return parse_boolean(plain)
-    return bool(value)
+    # A member of a plain Enum is true even if its value is empty.
+    return bool(value) and bool(plain)
+
+
+def _has_rules(flag: str) -> bool:
+    """Whether the flag may differ between visitors. Rules that are switched off do not count."""
+    name = declared_name(flag.removeprefix("!"))
+    value = state.overlay[name] if name in state.overlay else current().conditional.get(name)
+    return isinstance(value, Conditional) and bool(value.cases)
 
 
 def add_to_flag(
@@ -108,8 +118,8 @@ def flag_required(flag: str, redirect_to: Any = None) -> Callable[[ViewFunction]
     """A decorator for a sync, async or DRF view. Visitors who do not have the flag get a 404.
 
     With `redirect_to`, a URL or the name of one, they are redirected instead. That URL gets the
-    arguments of the view if it takes them. With "!NAME", the flag must be off. In a DRF view, the
-    flag is checked after `initial()`, like a permission.
+    arguments of the view if it takes them. With "!NAME", the flag must be off. In a DRF view, a
+    flag with rules is checked after `initial()`, like a permission.
     """
     if not isinstance(flag, str):
         raise TypeError(f'Name the flag, as in @flag_required("NEW_CHECKOUT"), not {flag!r}.')
@@ -200,9 +210,11 @@ class _Check:
         """Return the refusal as a response, or None if the view may be called. Raises Http404."""
         if isinstance(self.redirect_to, str) and self.redirect_to in declared():
             raise TypeError(f"{self.redirect_to} is not a URL. For two flags, use two decorators.")
-        if self._api_call or self._has_flag(self.request):
-            return None
-        return self._refuse(self.request)
+        if self._api_call is None:
+            return None if self._has_flag(self.request) else self._refuse(self.request)
+        if _has_rules(self.flag) or self._has_flag(self.request):
+            return self._api_call.check_first_if_needed()
+        return self._api_call.refuse_everybody()
 
     def during_view(self) -> AbstractContextManager[None]:
         if self._api_call:
@@ -217,7 +229,7 @@ class _Check:
         return response
 
     def _find_api_call(self) -> ApiCall | None:
-        """None, unless the check must wait for DRF to identify the visitor inside the view."""
+        """None, unless this is a DRF view, and DRF has not identified the visitor yet."""
         is_api_view = hasattr(getattr(self.view, "cls", self.instance), "initialize_request")
         if not is_api_view or is_api_request(self.request):
             return None

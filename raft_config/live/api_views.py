@@ -1,11 +1,14 @@
 """Denies access to a Django REST framework (DRF) view to visitors who do not have its flag.
 
 DRF authenticates the user only inside the view, in `initial()`, and a project may determine its
-tenant there. So the flag is checked right after `initial()`, where permissions are. If something
-responds before `initial()` has run, the flag is checked before that response is returned:
+tenant there or in `dispatch`. So the moment of the check depends on the flag and on the view:
 
-    decorators and dispatch --> initial() --> check --> handler
-    a cache responds --> check --> response
+    nobody has the flag                     first; only DRF's own `initial()` runs, for the 401
+    `dispatch` does not lead to initial()   first, with the `initial()` of a stand-in for the view
+    otherwise                               right after `initial()`, where permissions are
+
+In the last case something may respond before `initial()` has run, as a cache does. The flag is then
+checked with a stand-in, before that response is returned.
 
 A refusal passes through `dispatch` as a response, like that of a permission. A 404 is then replaced
 by Django's own, because DRF's error page would reveal the view's name, docstring and form.
@@ -16,20 +19,25 @@ clients renew a token only after a 401.
 
 from __future__ import annotations
 
+import copy
 import logging
-from collections.abc import Callable, Mapping, Sequence
-from contextlib import AbstractContextManager
-from dataclasses import dataclass
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager, contextmanager, suppress
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any, Final, NoReturn
 
-from django.core.exceptions import PermissionDenied
-from django.http import Http404, HttpRequest, HttpResponseBase, JsonResponse
+from django.core.exceptions import PermissionDenied, RequestDataTooBig
+from django.http import Http404, HttpRequest, HttpResponseBase, JsonResponse, RawPostDataException
 from rest_framework.exceptions import APIException, AuthenticationFailed, NotAuthenticated, NotFound
+from rest_framework.permissions import SAFE_METHODS
 from rest_framework.response import Response
+from rest_framework.status import is_success
 from rest_framework.utils.encoders import JSONEncoder
+from rest_framework.views import APIView
 
 from ..compat import authenticate
+from .api_dispatch import leads_to_initial
 from .api_requests import on_api_request
 
 logger = logging.getLogger("raft_config")
@@ -81,6 +89,22 @@ def _has_ignored_token(api_request: Any) -> bool:
     return "Authorization" in api_request.headers and not api_request.successful_authenticator
 
 
+@contextmanager
+def _keeping_user_and_body(request: HttpRequest) -> Iterator[None]:
+    """Undo what DRF's authentication does to a request that the real view has yet to see."""
+    if request.content_type != "multipart/form-data":  # DRF passes a parsed form on to Django
+        with suppress(RawPostDataException, RequestDataTooBig):
+            _ = request.body  # from now on, it can be read again
+    attributes = vars(request)
+    before = {name: attributes[name] for name in ("user", "auth") if name in attributes}
+    try:
+        yield
+    finally:
+        attributes.pop("user", None)
+        attributes.pop("auth", None)
+        attributes.update(before)
+
+
 @dataclass
 class ApiCall:
     """One call of a DRF view, before DRF has seen the request."""
@@ -95,6 +119,7 @@ class ApiCall:
     has_flag: Callable[[Any], bool]
     redirect: Callable[[], HttpResponseBase | None]
     """Returns the response for a visitor without the flag, or None for a 404."""
+    nobody_has_flag: bool = False
     is_checked: bool = False
     is_admitted: bool = False
     needs_django_404: bool = False
@@ -102,6 +127,23 @@ class ApiCall:
     @property
     def view_class(self) -> Any:
         return self.function.cls if self.instance is None else type(self.instance)
+
+    def refuse_everybody(self) -> HttpResponseBase | None:
+        """Return the refusal without calling the view. Raises Http404."""
+        closed = replace(self, has_flag=lambda _request: False, nobody_has_flag=True)
+        return closed.check_with_stand_in()
+
+    def check_first_if_needed(self) -> HttpResponseBase | None:
+        """Return the refusal, or None if the view may be called. Raises Http404."""
+        if leads_to_initial(self.view_class):
+            return None
+        self.is_checked = True
+        if self.has_flag(self.request):
+            return None
+        # Use copies, so that the real call is checked again if it reaches `initial()` after all.
+        trial = replace(self, instance=copy.copy(self.instance))
+        with _keeping_user_and_body(self.request):
+            return trial.check_with_stand_in()
 
     def checking_after_initial(self) -> AbstractContextManager[None]:
         """Within the block, the view checks the flag after its `initial()`, even if that raises."""
@@ -117,27 +159,33 @@ class ApiCall:
 
     def check_response(self, response: Any) -> Any:
         """Return what the visitor gets in place of the view's response. Raises Http404."""
-        if not self.is_checked:
-            response = self._check_late(response)
         if self.needs_django_404:
             raise Http404
-        return response
-
-    def _check_late(self, response: Any) -> Any:
-        """Return a response that has bypassed `initial()`, or a refusal."""
-        if self.has_flag(self.request):
+        if self.is_checked or self.has_flag(self.request):
             return response
         # The visitor may still have the flag by a token or a tenant, which only `initial()` finds.
-        view = self._view_ready_for_initial()
         try:
+            return self.check_with_stand_in() or response
+        finally:
+            if not self.is_admitted:
+                self._log_if_work_was_done(response)
+
+    def check_with_stand_in(self) -> HttpResponseBase | None:
+        """Run `initial()` without `dispatch`. Return the refusal, if any. Raises Http404."""
+        view: Any = None
+        refusal = None
+        try:
+            view = self._view_ready_for_initial()
             self._initial_and_check(view, view.initial, view.request, *self.args, **self.kwargs)
         except Exception as error:  # noqa: BLE001 - like DRF's `dispatch`
             if hasattr(view, _IS_REFUSED):
-                return view.handle_exception(error)
-            if not self.is_admitted:  # the check itself has failed
+                refusal = view.handle_exception(error)
+            elif not self.is_admitted:  # the check itself has failed
                 self._log_if_unexpected(error)
-                return self._refusal()
-        return response
+                refusal = self._refusal()
+        if self.needs_django_404:
+            raise Http404
+        return refusal
 
     def _view_ready_for_initial(self) -> Any:
         """Set up the view as `as_view()` and `dispatch` would have."""
@@ -147,7 +195,10 @@ class ApiCall:
             view.action_map = getattr(self.function, "actions", {})
             view.setup(self.request, *self.args, **self.kwargs)
         view.headers = {}
-        view.check_throttles = lambda _request: None  # DRF does not count a cached response
+        view.check_throttles = lambda _request: None  # only a call of the real view counts
+        if self.nobody_has_flag:
+            # The project's `initial()` may activate a tenant, which nothing would deactivate.
+            view.initial = partial(APIView.initial, view)
         view.request = view.initialize_request(self.request, *self.args, **self.kwargs)
         return view
 
@@ -179,7 +230,18 @@ class ApiCall:
         self.needs_django_404 = True
         return Response({"detail": NotFound().detail}, status=NotFound.status_code)
 
+    def _log_if_work_was_done(self, response: Any) -> None:
+        if self.request.method not in SAFE_METHODS and is_success(response.status_code):
+            logger.warning(
+                "%s handled a %s request before its flag was checked, and the visitor was then "
+                "refused. Move that work from dispatch() or a decorator into the handler.",
+                self.view_class.__qualname__,
+                self.request.method,
+            )
+
     def _log_if_unexpected(self, error: Exception) -> None:
+        if self.nobody_has_flag:  # a permission may fail only because `dispatch` has not run
+            return
         if not isinstance(error, APIException | Http404 | PermissionDenied):
             logger.error(
                 "%s is behind a flag, and failed while it identified the visitor, who was refused.",

@@ -752,3 +752,159 @@ def test_mixin_does_not_change_the_openapi_schema(description):
     generator = SchemaGenerator(patterns=[path("beta/", flagged.as_view())])
     operation = generator.get_schema(public=True)["paths"]["/beta/"]["get"]
     assert operation.get("description") == description
+
+
+# -- DRF views that are checked first
+
+
+@pytest.mark.parametrize(("view", "place"), API_VIEWS)
+def test_no_decorator_runs_below_a_flag_that_is_off_for_everybody(view, place):
+    serve(place(view, unchanged, recording))
+    for off in (False, Conditional(False)):
+        with override_config(BETA=off):
+            assert_closed(Token="ada", accept="text/html")
+        assert events == ["token"]
+
+
+def test_no_decorator_runs_below_a_flag_that_must_be_off_and_is_on_for_everybody():
+    serve(flag_required("!beta", "/else/")(recording(Api.as_view())))
+    with override_config(BETA=True):
+        assert (visit()["Location"], events) == ("/else/", [])
+    with override_config(BETA=False):
+        assert (visit(Token="bob").status_code, events) == (200, ["between", "token", "view"])
+
+
+@pytest.mark.parametrize("place", PLACES[:3])
+def test_flag_that_is_off_for_everybody_skips_dispatch_and_keeps_the_401(place, caplog):
+    class Billed(Api):
+        authentication_classes = (ByBearerToken, ByOAuthToken)
+        permission_classes = (IsAuthenticated,)
+
+        def dispatch(self, request):
+            events.append("dispatch")
+            self.members = ["ada"]
+            return super().dispatch(request)
+
+        def initial(self, request):
+            events.append("initial")
+            super().initial(request)
+
+        def check_permissions(self, request):
+            super().check_permissions(request)
+            assert request.user.username in self.members
+
+    serve(place(Billed, unchanged, unchanged))
+    with override_config(BETA=False):
+        assert_closed()
+        assert_closed(Token="ada")
+        assert (visit(Token="expired").status_code, events) == (401, ["token"])
+        assert (visit(Authorization="expired").status_code, events) == (401, [])
+    assert "ERROR" not in caplog.text
+
+
+def test_outer_flag_decides_although_the_inner_one_is_off_for_everybody():
+    serve(flag_required("other", "/else/")(in_urls(Api, unchanged, recording)))
+    with override_config(BETA=False):
+        assert (visit(Token="bob")["Location"], events) == ("/else/", ["token"])
+        assert_closed(Token="ada")
+
+
+class Endpoint(View):
+    """Like graphene's GraphQLView, it does its work in `dispatch`."""
+
+    def dispatch(self, request):
+        events.append("view")
+        return JsonResponse([str(self.request.user), request.body.decode()], safe=False)
+
+
+class CallingEndpoint(Endpoint, Api):
+    def dispatch(self, request):
+        return super().dispatch(request)
+
+
+class RemoteCalls(Api):
+    procedures = Endpoint
+
+    def dispatch(self, request):
+        return self.procedures.dispatch(self, request)
+
+
+@pytest.mark.parametrize("place", PLACES[:3])
+@pytest.mark.parametrize("view", [subclass(Endpoint, Api), CallingEndpoint, RemoteCalls])
+def test_view_that_never_calls_initial_is_checked_first(view, place):
+    serve(place(subclass(view, authentication_classes=[ByBearerToken]), unchanged, recording))
+    assert_closed(method="POST")
+    assert_closed(Token="bob")
+    assert (visit(Token="expired").status_code, events) == (401, ["token"])
+    assert (visit(Token="ada").status_code, events) == (200, ["token", "between", "view"])
+    assert (visit(Session="ada").status_code, events) == (200, ["between", "view"])
+
+
+@pytest.mark.parametrize("place", PLACES[:3])
+def test_view_that_is_checked_first_gets_the_user_and_body_that_it_would_without_a_flag(place):
+    class BySignedBody(BaseAuthentication):
+        def authenticate(self, request):
+            return USERS[request.stream.read().decode()], None
+
+    view = subclass(Endpoint, Api, authentication_classes=[BySignedBody])
+    serve(place(view, unchanged, unchanged))
+    assert visit("POST", body="ada", Session="bob").json() == ["bob", "ada"]
+
+
+def without_wraps(method):
+    return lambda view, request: method(view, request)  # noqa: PLW0108 - it hides the method
+
+
+class CallingSuper(View):
+    @without_wraps
+    def dispatch(self, request):
+        return super().dispatch(request)
+
+
+class CallingByName:
+    def dispatch(self, request):
+        def respond():
+            return APIView.dispatch(self, request)
+
+        return respond()
+
+
+class CallingCopy:
+    """Like adrf, which has its own copies of DRF's `dispatch`."""
+
+    sync_dispatch = APIView.dispatch
+
+    def dispatch(self, request):
+        return self.sync_dispatch(request)
+
+
+@pytest.mark.parametrize("mixin", [CallingSuper, CallingByName, CallingCopy])
+def test_dispatch_that_leads_to_initial_indirectly_is_not_checked_first(mixin):
+    serve(in_urls(subclass(mixin, Api), unchanged, recording))
+    assert (visit(Token="ada").status_code, events) == (200, ["between", "token", "view"])
+
+
+def test_view_that_is_checked_first_is_checked_again_if_it_reaches_initial_after_all():
+    class Router(Api):
+        versions = (Api.as_view(),)
+
+        def dispatch(self, request):
+            return self.versions[0](request)
+
+    serve(as_mixin(Router, unchanged, unchanged))
+    assert visit(Token="ada").status_code == 200
+    assert_closed(Session="ada", Token="bob")  # DRF prefers the token
+
+
+def test_write_that_bypasses_initial_unexpectedly_is_logged(caplog):
+    class Shortcut(Api):
+        def dispatch(self, request):
+            if "Shortcut" in request.headers:
+                return HttpResponse()
+            return super().dispatch(request)
+
+    serve(in_urls(Shortcut, unchanged, unchanged))
+    assert_closed(Shortcut="yes")
+    assert "before its flag was checked" not in caplog.text
+    assert_closed(method="POST", Shortcut="yes")
+    assert "Shortcut handled a POST request before its flag was checked" in caplog.text

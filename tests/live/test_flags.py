@@ -197,6 +197,13 @@ def test_mistakes_say_what_to_do():
         type("Unnamed", (FlagRequiredMixin, Page), {}).as_view()(request_of())
 
 
+class Plan(Enum):
+    FREE = "free"
+
+    def __bool__(self):
+        return self is not Plan.FREE
+
+
 class Stage(Enum):
     OFF = "off"
     BETA = "beta"
@@ -215,6 +222,10 @@ class Stage(Enum):
         (Setting("off", choices=[("off", "Off"), ("beta", "Beta")]), False),
         (Setting(Stage.OFF), False),
         (Setting(Stage.BETA), True),
+        (Setting(Enum("Season", {"NONE": ""}).NONE), False),
+        (Setting(Enum("Level", {"NONE": 0}).NONE), False),
+        (Setting(Enum("Level", {"HIGH": 2}).HIGH), True),
+        (Setting(Plan.FREE), False),
         (Setting(True, choices=[(True, "Open"), (False, "Closed")]), True),
         (Setting(["a"], choices=[("a", "A")]), True),
     ],
@@ -464,6 +475,23 @@ def test_answer_that_a_cache_gives_in_front_of_drf_needs_the_flag_too():
     cached.cls = APIView
     view = flag_required("NEW_CHECKOUT")(cached)
     assert (outcome(view, request_of()), outcome(view, request_of(STAFF))) == (404, 200)
+
+
+@pytest.mark.usefixtures("transactional_db")
+def test_dispatch_of_drf_does_not_run_while_the_flag_is_switched_off():
+    calls = []
+
+    class Billed(Api):
+        def dispatch(self, request):
+            calls.append(request)
+            return super().dispatch(request)
+
+    view = flag_required("NEW_CHECKOUT")(Billed.as_view())
+    config.NEW_CHECKOUT = Conditional(False, {"staff": True})
+    config.switch_off("NEW_CHECKOUT")
+    assert (outcome(view, request_of(Token="a")), calls) == (404, [])
+    config.resume("NEW_CHECKOUT")
+    assert outcome(view, request_of(Token="a")) == 200
 
 
 def test_flagged_view_runs_the_context_function_of_the_project_once(settings):
