@@ -42,6 +42,7 @@ __all__ = [
     "flag_is_active",
     "flag_required",
     "remove_from_flag",
+    "switch_is_active",
 ]
 
 ViewFunction = TypeVar("ViewFunction", bound=Callable[..., Any])
@@ -67,6 +68,13 @@ def flag_is_active(request: HttpRequest | None, flag: str) -> bool:
     if flag.startswith("!"):
         return not _is_on(value)
     return _is_on(value)
+
+
+def switch_is_active(switch_name: str) -> bool:
+    """Like django-waffle's function. If the flag has rules, they apply to the current visitor."""
+    if not isinstance(switch_name, str):
+        raise TypeError(f'Name the switch, as in switch_is_active("NAME"), not {switch_name!r}.')
+    return flag_is_active(None, switch_name)
 
 
 def _is_on(value: object) -> bool:

@@ -67,6 +67,42 @@ class override_config:  # noqa: N801 - named like Django's override_settings
         return cast("T", functools.wraps(decorated)(_wrapper(decorated, self)))
 
 
+# -- django-waffle's spelling
+
+
+def override_flag(name: str, active: bool) -> override_config:  # noqa: FBT001 - waffle's arguments
+    """`override_config` for one flag, with the arguments of django-waffle's `override_flag`.
+
+    The flag is on or off for everybody. An undeclared name raises ConfigurationError.
+    """
+    if active not in (True, False):
+        raise TypeError(
+            f"active must be True or False, not {active!r}. For a flag with rules, write "
+            "override_config(NAME=Conditional(...))."
+        )
+    return _FlagOverride(name, active=bool(active))
+
+
+def override_switch(name: str, active: bool) -> override_config:  # noqa: FBT001 - likewise
+    """The same as `override_flag`, because a switch of django-waffle is a flag here."""
+    return override_flag(name, active)
+
+
+class _FlagOverride(override_config):
+    """Finds the flag's setting only when the test begins, because a fixture may declare it."""
+
+    def __init__(self, flag: str, *, active: bool) -> None:
+        super().__init__()
+        self._flag = flag
+        self._active = active
+
+    def __enter__(self) -> None:
+        from .schema.flag_names import declared_name  # noqa: PLC0415 - needs Django's settings
+
+        self.values = {declared_name(self._flag): self._active}
+        super().__enter__()
+
+
 # -- decorators: a fixture that yields keeps the values until it is finished
 
 

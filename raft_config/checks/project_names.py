@@ -30,6 +30,7 @@ FLAG_WORDS: Final = ("flag", WAFFLE, OURS)
 
 _OUR_FUNCTIONS: Final = {
     "flag_is_active": 1,
+    "switch_is_active": 0,
     "flag_required": 0,
     "add_to_flag": 0,
     "remove_from_flag": 0,
@@ -59,18 +60,20 @@ _NOT_RENDERED: Final = re.compile(
 )
 _LOAD_OR_FLAG: Final = re.compile(
     r"""\{%\s*load\s(?P<libraries>[^%\n]*)%\}"""
-    r"""|\{%\s*(?P<tag>flag|switch|sample)\s+(?P<name>"[^"\n]+"|'[^'\n]+')\s*%\}"""
-    r"""|\bwaffle\.(?P<function>flag|switch|sample)\(\s*(?P<argument>"[^"\n]+"|'[^'\n]+')\s*\)"""
+    r"""|\{%\s*(?P<tag>flag|switch|sample)\s+(?P<name>[^\n]+?)%\}"""
+    r"""|\bwaffle\.(?P<function>flag|switch|sample)\((?P<argument>[^)]*)\)"""
 )
+_LITERAL: Final = re.compile(r""""[^"\n]+"|'[^'\n]+'""")
 
 
 # -- which flags does the code read?
 
 
 class FlagUse(NamedTuple):
-    """A string literal in a place that takes a flag name."""
+    """A place that takes a flag name."""
 
     flag: str
+    """Empty if the name is not a string literal."""
     file: SourceFile
     line: int
     app: str
@@ -141,7 +144,12 @@ def choices_read_as_flags(file: SourceFile) -> Iterator[tuple[FlagUse, str]]:
 
 
 def flags_read_in(file: SourceFile) -> list[FlagUse]:
-    """Return the flags that the file reads, in line order."""
+    """Return the flags that the file reads by a literal name, in line order."""
+    return [use for use in flag_uses_in(file) if use.flag]
+
+
+def flag_uses_in(file: SourceFile) -> list[FlagUse]:
+    """Like `flags_read_in`, but including the uses whose name is a variable or is computed."""
     uses = list(_flags_in_template(file, file.text, first_line=1))
     for node in file.nodes:
         if isinstance(node, ast.Call):
@@ -155,6 +163,8 @@ def _flags_in_call(file: SourceFile, call: ast.Call) -> Iterator[FlagUse]:
     path = file.dotted_path(call.func)
     if f"{OURS}.flags.*" in file.imports and path in _OUR_FUNCTIONS:
         path = f"{OURS}.flags.{path}"
+    elif f"{WAFFLE}.*" in file.imports and path in _WAFFLE_FUNCTIONS:
+        path = f"{WAFFLE}.{path}"
     app = path.partition(".")[0]
     function = path.rpartition(".")[2]
     positions = {OURS: _OUR_FUNCTIONS, WAFFLE: _WAFFLE_FUNCTIONS}.get(app, {})
@@ -170,6 +180,8 @@ def _flags_in_call(file: SourceFile, call: ast.Call) -> Iterator[FlagUse]:
     literals = [argument for argument in arguments if _string_literal(argument)]
     if len(literals) == 1:
         yield FlagUse(_string_literal(literals[0]), file, literals[0].lineno, app, function)
+    elif function in positions:
+        yield FlagUse("", file, call.lineno, app, function)
 
     if function in {"as_view", "action"}:  # their keywords become attributes of the view
         for keyword in call.keywords:
@@ -190,12 +202,18 @@ def _flags_in_class(file: SourceFile, node: ast.ClassDef) -> Iterator[FlagUse]:
 def _flag_in_attribute(file: SourceFile, name: str | None, value: ast.expr) -> Iterator[FlagUse]:
     if name not in _MIXIN_ATTRIBUTES:
         return
-    if flag := _string_literal(value):
-        yield FlagUse(flag, file, value.lineno, _MIXIN_ATTRIBUTES[name], name)
+    is_unset = isinstance(value, ast.Constant) and not value.value
+    if not is_unset:
+        yield FlagUse(_string_literal(value), file, value.lineno, _MIXIN_ATTRIBUTES[name], name)
+
+
+def without_comments(template: str) -> str:
+    """Remove comments and verbatim blocks from a template, but keep its line numbers."""
+    return _NOT_RENDERED.sub(lambda match: "\n" * match[0].count("\n"), template)
 
 
 def _flags_in_template(file: SourceFile, text: str, first_line: int) -> Iterator[FlagUse]:
-    rendered = _NOT_RENDERED.sub(lambda match: "\n" * match[0].count("\n"), text)
+    rendered = without_comments(text)
     tag_owners: dict[str, str] = {}  # both apps have a tag "flag", and the later `load` wins
     for match in _LOAD_OR_FLAG.finditer(rendered):
         if match["libraries"]:
@@ -206,12 +224,14 @@ def _flags_in_template(file: SourceFile, text: str, first_line: int) -> Iterator
                     tag_owners = dict.fromkeys(("flag", "switch", "sample"), WAFFLE)
             continue
         line = first_line + rendered.count("\n", 0, match.start())
+        argument = (match["name"] or match["argument"] or "").strip()
+        flag = argument[1:-1] if _LITERAL.fullmatch(argument) else ""
         if match["function"]:  # in Jinja
-            yield FlagUse(match["argument"][1:-1], file, line, WAFFLE, match["function"])
+            yield FlagUse(flag, file, line, WAFFLE, match["function"])
         elif app := tag_owners.get(match["tag"]):
-            yield FlagUse(match["name"][1:-1], file, line, app, match["tag"])
+            yield FlagUse(flag, file, line, app, match["tag"])
         elif match["tag"] == "flag":  # the library may be among the engine's builtins
-            yield FlagUse(match["name"][1:-1], file, line, PROJECT, "flag")
+            yield FlagUse(flag, file, line, PROJECT, "flag")
 
 
 def _string_literal(node: ast.AST) -> str:

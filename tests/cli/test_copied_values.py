@@ -30,6 +30,7 @@ def test_constance_copies_the_declared_settings_only_if_asked_to_leave_out_the_o
 
     refused = run(command="import_constance")
     assert (refused.code, config.MAX_ITEMS) == (1, 20)
+    assert "# Declare keys and passwords with secret=True" in refused.out
     assert '"LOGO": Setting(None' in refused.out
     assert (run("--partial", command="import_constance").code, config.MAX_ITEMS) == (0, 40)
     del theirs["LOGO"]

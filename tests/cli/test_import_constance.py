@@ -150,6 +150,7 @@ def test_undeclared_settings_are_reported_with_what_to_paste(project):
     lines = refused.out.splitlines()
     assert lines[0].startswith("Not declared yet: SITE_NAME, MAX_ITEMS, ")
     assert lines[2:] == [
+        "# Declare keys and passwords with secret=True, or the import will show them.",
         "RAFT_CONFIG = {",
         '    "SETTINGS": CONSTANCE_CONFIG,',
         '    "FIELDS": CONSTANCE_ADDITIONAL_FIELDS,',

@@ -212,6 +212,7 @@ CONSTANCE = """
 INSTALLED_APPS += ["constance"]
 CONSTANCE_BACKEND = "constance.backends.database.DatabaseBackend"
 CONSTANCE_CONFIG = {"SITE_NAME": ("Shop", ""), "MAX_ITEMS": (20, ""), "CLOSES_ON": ("", "", "day")}
+CONSTANCE_CONFIG["PAYMENT_KEY"] = ("", "")
 CONSTANCE_ADDITIONAL_FIELDS = {"day": ["django.forms.DateField", {"required": False}]}
 CONSTANCE_CONFIG_FIELDSETS = {"Shop": list(CONSTANCE_CONFIG)}
 """
@@ -221,7 +222,10 @@ from constance import config
 config.SITE_NAME = "Corner shop"
 config.MAX_ITEMS = 30
 config.CLOSES_ON = ""
+config.PAYMENT_KEY = "open sesame"
 """
+
+ENCRYPTION_KEYS = 'RAFT_CONFIG["ENCRYPTION_KEYS"] = ["0123456789abcdefghijklmnopqrstuvwxyzABCDEFG"]'
 
 PRINT_VALUES = (
     "from %s import config; print([config.SITE_NAME, config.MAX_ITEMS, config.CLOSES_ON])"
@@ -236,8 +240,12 @@ def test_site_moves_from_constance(tmp_path):
 
     site.add_settings(ADD_THE_APP)
     site.paste_declarations()
+    (declare_secret,) = site.snippets
+    site.add_settings(declare_secret, ENCRYPTION_KEYS)
     site.next_command()
-    site.next_command()
+    assert "sesame" not in site.next_command()
+    assert "sesame" not in site.manage("raft_config", "history")
+    assert site.shell("from raft_config import config; print(config.PAYMENT_KEY)") == "open sesame"
     assert site.shell(PRINT_VALUES % "constance") == "['Corner shop', 30, '']"
 
     assert "IrreversibleError" in site.run("django", "migrate", "constance", "zero", code=1)

@@ -52,6 +52,7 @@ def test_each_literal_name_that_is_not_declared_is_reported_with_its_line():
         "flag_is_active(request, 'NAME')",
         "f.flag_is_active(request, flag='!NAME')",
         "raft_config.flags.flag_required('NAME', '/cart/')",
+        "switch_is_active('NAME')",
         "add_to_flag('NAME', 'customer', 7)",
         "flag_is_active_for_user(user, 'NAME')",
         "class Page(Base): flag_required = 'NAME'",

@@ -1,10 +1,13 @@
 """One site with real django-waffle and a Flag model of its own, and then `import_waffle`."""
 
 import importlib
+import re
 import shlex
 from itertools import product
+from pathlib import Path
 
 import pytest
+import waffle
 from django.apps import apps
 from django.contrib.auth.models import AnonymousUser, Group, User
 from django.core.cache import cache
@@ -12,7 +15,7 @@ from django.db import connection
 from django.test import Client, override_settings
 from django.utils import translation
 
-from raft_config import Conditional, Setting, config
+from raft_config import Conditional, Setting, config, flags, testing
 from raft_config.flags import flag_is_active
 from raft_config.live.cache import latest
 
@@ -66,8 +69,9 @@ def test_tenants_are_not_left_behind_without_a_word():
     assert "PLAN: cannot be copied: its field customers is not empty. Add --relation" in found.out
     assert found.out.count("Your model Flag overrides") == 1
     assert "are not copied" not in found.out
-    assert run("import_waffle", "--relation", "customers=").lines[-1] == "Nothing to copy"
-    copied = run("import_waffle", *TENANTS)
+    assert run("import_waffle", "--relation", "customers=").code == 0
+    assert latest().conditions_of("PLAN") is None
+    copied = run("import_waffle", "--overwrite", *TENANTS)
     assert rules("PLAN") == ["customer is one of 9, 10, 11"]
     assert "not copied" not in copied.out
     assert "rename" not in copied.out
@@ -256,7 +260,9 @@ def test_switch_is_copied_without_a_note_unless_waffle_has_a_setting_that_we_lac
     apps.get_model("waffle.Switch").objects.create(name="FOR_ALL", active=True)
     assert notes() == []
     settings.WAFFLE_SWITCH_DEFAULT = True
-    assert notes() == ["WAFFLE_SWITCH_DEFAULT has no counterpart here"]
+    no_counterpart, undecided = notes()
+    assert no_counterpart == "WAFFLE_SWITCH_DEFAULT has no counterpart here"
+    assert ": NEW_CHECKOUT, PLAN." in undecided
 
 
 @pytest.mark.usefixtures("flag")
@@ -443,3 +449,112 @@ def test_replacement_for_a_call_without_a_request_ignores_the_visitor(site):
     run("import_waffle")
     with config.context(user=User(username="root", is_superuser=True)):
         assert (flag_is_active(None, "plan"), config.context().PLAN) == (True, False)
+
+
+# -- the move does not depend on a default
+
+
+def declare(settings, **defaults):
+    declarations = {name: Setting(default) for name, default in defaults.items()}
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declarations}
+
+
+def write_code(*lines):
+    Path("manage.py").write_text("\n".join(["import waffle, raft_config", *lines]))
+
+
+def test_imported_switches_keep_their_value_when_the_defaults_are_edited(site, settings):
+    apps.get_model("waffle.Switch").objects.create(name="on", active=True)
+    apps.get_model("waffle.Switch").objects.create(name="off", active=False)
+    declare(settings, ON=True, OFF=False)
+    assert run("import_waffle").lines[:2] == ["ON: true, as before", "OFF: false, as before"]
+
+    declare(settings, ON=False, OFF=True)
+
+    assert config.all() == {"ON": True, "OFF": False}
+    assert run("import_waffle", "--overwrite").lines[-1] == "Nothing to copy"
+
+
+@pytest.mark.parametrize("kind_that_is_on", ["FLAG", "SWITCH"])
+def test_flag_without_a_row_keeps_the_answer_of_waffle(site, settings, rf, kind_that_is_on):
+    setattr(settings, f"WAFFLE_{kind_that_is_on}_DEFAULT", True)
+    settings.WAFFLE_CREATE_MISSING_SWITCHES = True
+    declare(settings, A=True, B=True, C=True)
+    write_code(
+        "waffle.flag_is_active(request, 'a')",
+        "waffle.decorators.waffle_switch('!b')",
+        "from waffle import *; sample_is_active('c')",
+    )
+
+    assert "Copied 3" in run("import_waffle").out
+
+    assert run("import_waffle").lines[-1] == "Nothing to copy"
+    assert not apps.get_model("waffle.Switch").objects.exists()
+    assert config.all() == {
+        "A": waffle.flag_is_active(rf.get("/"), "a"),
+        "B": waffle.switch_is_active("b"),
+        "C": waffle.sample_is_active("c"),
+    }
+
+
+def test_import_names_the_flags_for_which_it_cannot_find_the_answer(site, settings):
+    declare(settings, CONSTANT=True, MOVED=True, WRAPPED=False, SIZE=3, EDITED=True, OTHER=False)
+    config.EDITED = False
+    write_code(
+        "waffle.switch_is_active(CONSTANT)",
+        "raft_config.flags.switch_is_active('moved')",
+        "flag_is_active_for_user(user, 'wrapped')",
+        "waffle.switch_is_active('size')",
+    )
+    ended = run("import_waffle")
+    assert "manage.py:2: the flag's name cannot be read" in ended.out
+    assert "what it answers: CONSTANT, MOVED, WRAPPED, SIZE." in ended.out
+    assert (ended.code, ended.lines[-1]) == (0, "Nothing to copy")
+
+
+def test_name_that_gets_two_answers_from_waffle_is_mentioned(site, settings):
+    settings.WAFFLE_SWITCH_DEFAULT = True
+    declare(settings, BOTH=False, FOR_ALL=False)
+    site.Flag.objects.create(name="for-all", everyone=True)
+    write_code(
+        "waffle.switch_is_active('both'), waffle.flag_is_active(request, 'both')",
+        "waffle.flag_is_active(request, 'for-all')",
+        "waffle.flag_is_active(request, 'for_all')",
+        "waffle.switch_is_active('for-all')",
+    )
+    output = run("import_waffle", "--dry-run").out
+    assert "what it answers: BOTH." in output
+    assert re.findall(r"manage.py:(\d): waffle has .* only in another", output) == ["4", "5"]
+
+
+def test_dry_run_lists_each_call_of_waffle_whose_name_it_cannot_read(site):
+    site.Flag.objects.create(name="undeclared")
+    write_code(
+        "waffle.switch_is_active(Switches.CHARGE)",
+        "waffle.flag_is_active(*arguments)",
+        "waffle.decorators.waffle_flag(f'!{BETA}', 'home')",
+        "class Page(Base): waffle_switch = CLOSED",
+        "class Base(WaffleSwitchMixin): waffle_switch = None",
+        "waffle.switch_is_active('plan'), raft_config.flags.switch_is_active(name)",
+    )
+    Path("page.html").write_text(
+        "{% load waffle_tags %}{% switch name %}\n{% flag 'a'|add:'b' %}\n"
+        "{% if waffle.sample(name) %}\n{% flag 'plan' %}{# {% flag name %} #}"
+    )
+    output = run("import_waffle", "--dry-run").out
+    assert re.findall(r"# ((?:manage.py|page.html):\d): the flag's name cannot", output) == [
+        *(f"manage.py:{line}" for line in (2, 3, 4, 5)),
+        *(f"page.html:{line}" for line in (1, 2, 3)),
+    ]
+
+
+def test_same_test_passes_with_the_imports_of_either_app(site, rf):
+    theirs = (waffle, importlib.import_module("waffle.testutils"))
+    for reading, overriding in (theirs, (flags, testing)):
+        with overriding.override_switch(name="for-all", active=True):
+            with overriding.override_switch("for-all", False):
+                assert reading.switch_is_active("for-all") is False
+            assert reading.switch_is_active(switch_name="for-all") is True
+        decorated = overriding.override_flag("new-checkout", active=True)(reading.flag_is_active)
+        assert decorated(rf.get("/"), "new-checkout") is True
+        assert reading.flag_is_active(rf.get("/"), "new-checkout") is False

@@ -33,10 +33,11 @@ from raft_config.flags import (
     flag_is_active,
     flag_required,
     remove_from_flag,
+    switch_is_active,
 )
 from raft_config.live.cache import latest
 from raft_config.middleware import settings_for_visitor
-from raft_config.testing import override_config
+from raft_config.testing import override_config, override_flag, override_switch
 from raft_config.writing.plan import ChangePlan
 
 from ..support.single_node import store
@@ -195,6 +196,20 @@ def test_mistakes_say_what_to_do():
         type("Last", (Page, FlagRequiredMixin), {})
     with pytest.raises(ConfigurationError, match=r"Unnamed\.flag_required is missing"):
         type("Unnamed", (FlagRequiredMixin, Page), {}).as_view()(request_of())
+
+
+@override_switch("pay", active=True)
+def test_override_finds_a_renamed_flag_that_a_fixture_declares():
+    assert switch_is_active("new-checkout") is True
+
+
+def test_mistakes_with_the_functions_of_waffle_say_what_to_do():
+    with pytest.raises(TypeError, match="Name the switch"):
+        switch_is_active(request_of())
+    with pytest.raises(TypeError, match="Conditional"):
+        override_flag("new-checkout", active=None)
+    with pytest.raises(ConfigurationError, match="not declared"), override_flag("gone", True):
+        pass
 
 
 class Plan(Enum):

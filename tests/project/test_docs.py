@@ -60,7 +60,7 @@ RUN_BY_THEIR_OWN_TEST = {
     "docs/celery.md": ("installed/test_celery.py", 5),
     "docs/cli.md": ("cli/test_pages.py", 4),
     "docs/conditions.md": ("cli/test_pages.py", 6),
-    "docs/constance.md": ("cli/test_moving.py", 3),
+    "docs/constance.md": ("cli/test_moving.py", 4),
     "docs/deployment.md": ("installed/test_deployment.py", 6),
     "docs/etcd.md": ("etcd/test_page.py", 3),
     "docs/flag-recipes.md": ("integration/test_flag_recipes.py", 11),

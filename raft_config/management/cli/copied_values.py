@@ -43,19 +43,21 @@ def copy_values(
     app: str,
     notes: Sequence[str] = (),
     has_rules: bool = False,
+    stores_defaults: bool = False,
 ) -> Exit:
     """Copy the values in `stored`, which maps each name to a value or an error.
 
     An error explains why that value cannot be copied. `notes` list what behaves differently here,
     or is not copied. If the other app `has_rules`, each value also replaces the setting's rules
-    here; otherwise it replaces only the value for everybody else.
+    here; otherwise it replaces only the value for everybody else. With `stores_defaults`, a value
+    that equals its default is stored too, so that it stays when somebody edits that default.
     """
     catch_up(terminal, options)
     with config.pinned() as loaded:
         present = dict(loaded.values)
         if has_rules:
             present |= {**loaded.conditional, **loaded.off}
-        plan, problems = _plan(stored, loaded, present)
+        plan, problems = _plan(stored, loaded, present, stores_defaults=stores_defaults)
     kept = [name for name in plan.values if plan.expected[name] and not options.overwrite]
     plan = plan.only(plan.values.keys() - kept)
     is_refused = bool(problems) and not options.partial
@@ -134,7 +136,7 @@ def not_declared(names: Iterable[str]) -> dict[str, SchemaError]:
 
 
 def _plan(
-    stored: Mapping[str, Any], loaded: Loaded, present: Mapping[str, Any]
+    stored: Mapping[str, Any], loaded: Loaded, present: Mapping[str, Any], *, stores_defaults: bool
 ) -> tuple[ChangePlan, dict[str, str]]:
     """Return a plan with the values that differ, and why other values cannot be copied."""
     problems = {
@@ -151,7 +153,8 @@ def _plan(
         except (SchemaError, ValidationError) as error:
             problems[name] = localized_message(error)
             continue
-        if repr(value) != repr(present[name]):
+        uses_default = not loaded.index_of(name) or name in loaded.unreadable
+        if repr(value) != repr(present[name]) or (stores_defaults and uses_default):
             had_rules = isinstance(present[name], Conditional)
             values[name] = loaded.without_conditions(name, value) if had_rules else value
     expected = {name: loaded.index_of(name) for name in values}

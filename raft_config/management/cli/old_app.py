@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from django.utils.translation import gettext as _
 
 from ...checks.project_files import ProjectFiles, SourceFile, project_folders
-from ...checks.project_names import FLAG_WORDS, WAFFLE, FlagUse, flags_read_in
+from ...checks.project_names import FLAG_WORDS, WAFFLE, FlagUse, flag_uses_in, flags_read_in
 
 
 @dataclass
@@ -18,7 +18,14 @@ class CodeReview:
     """The uses of the old app in the project's code."""
 
     flags: list[FlagUse] = field(default_factory=list)
-    notes: list[str] = field(default_factory=list)
+    edits: list[str] = field(default_factory=list)
+    """Notes on the code that has to be changed by hand."""
+    gaps: list[str] = field(default_factory=list)
+    """Notes on the files and flag names that could not be read."""
+
+    @property
+    def notes(self) -> list[str]:
+        return [*self.edits, *self.gaps]
 
 
 def review_code(app: str, own_models: Collection[str] = ()) -> CodeReview:
@@ -35,11 +42,18 @@ def review_code(app: str, own_models: Collection[str] = ()) -> CodeReview:
             findings = list(_uses_of_models(file, app, own_models))
             if app == WAFFLE:
                 review.flags += flags_read_in(file)
+                review.gaps += _unreadable_names(file)
                 findings += _calls_that_differ(file)
-        review.notes += [f"{file.place(line)}: {text}" for line, text in sorted(set(findings))]
+        review.edits += [f"{file.place(line)}: {text}" for line, text in sorted(set(findings))]
     for path in files.unreadable:
-        review.notes.append(_("Not searched, because it cannot be read: %s") % path)
+        review.gaps.append(_("Not searched, because it cannot be read: %s") % path)
     return review
+
+
+def _unreadable_names(file: SourceFile) -> list[str]:
+    text = _("the flag's name cannot be read. If waffle has no row for it, declare and set it.")
+    lines = {use.line for use in flag_uses_in(file) if use.app == WAFFLE and not use.flag}
+    return [f"{file.place(line)}: {text}" for line in sorted(lines)]
 
 
 def _needs_of_migration(file: SourceFile, app: str) -> Iterator[tuple[int, str]]:

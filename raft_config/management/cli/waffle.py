@@ -42,6 +42,13 @@ from .copied_values import (
 )
 from .old_app import CodeReview, review_code
 from .terminal import Exit, Terminal, one_line
+from .waffle_defaults import (
+    answer_without_row,
+    answers_without_row,
+    notes_on_other_rows,
+    notes_on_undecided,
+    waffle_setting,
+)
 
 
 class Relation(NamedTuple):
@@ -76,14 +83,14 @@ def _copy(terminal: Terminal, options: Namespace) -> Exit:
     relations = [_parse_relation(text) for text in options.relation]
     undeclared = [name for name in rows_by_name if name not in declared()]
     must_declare = bool(undeclared) and not options.partial
-    review = _review_code() if options.dry_run or must_declare else CodeReview()
+    review = _review_code()
     without_row = _flags_without_row(review.flags, rows_by_name)
     if must_declare:
         lines = [_declaration_of_row(name, rows_by_name[name][0]) for name in undeclared]
         snippet = _snippet([*lines, *map(_declaration_of_use, without_row.values())])
         names = [*undeclared, *without_row]
         return declare_first(terminal, names, snippet, is_dry=options.dry_run, notes=review.notes)
-    values: dict[str, Any] = {}
+    values: dict[str, Any] = answers_without_row(review.flags, rows_by_name)
     notes: list[str] = []
     for name, rows in rows_by_name.items():
         if len(rows) > 1:
@@ -95,7 +102,9 @@ def _copy(terminal: Terminal, options: Namespace) -> Exit:
         if not isinstance(values[name], SchemaError):
             notes += [f"{name}: {note}" for note in _notes(name, rows[0], relations)]
     notes += _general_notes(values, {type(rows[0]) for rows in rows_by_name.values()})
-    notes += review.notes
+    notes += review.notes if options.dry_run else review.gaps
+    notes += notes_on_other_rows(review.flags, rows_by_name)
+    notes += notes_on_undecided(review.flags, decided=values)
     if without_row:
         title = _(
             "Your code also reads %s, without a row in waffle. Add this to the Django settings:"
@@ -103,7 +112,9 @@ def _copy(terminal: Terminal, options: Namespace) -> Exit:
         notes.append(title % ", ".join(without_row))
         notes += _snippet([_declaration_of_use(use) for use in without_row.values()])
     values |= not_declared(undeclared)
-    return copy_values(terminal, options, values, app="waffle", notes=notes, has_rules=True)
+    return copy_values(
+        terminal, options, values, app="waffle", notes=notes, has_rules=True, stores_defaults=True
+    )
 
 
 def _review_code() -> CodeReview:
@@ -128,13 +139,7 @@ def _declaration_of_row(name: str, stored: models.Model) -> str:
 
 def _declaration_of_use(use: FlagUse) -> str:
     """Return the flag's declaration, with the default that waffle uses without a row."""
-    if "switch" in use.reader:
-        key = "SWITCH_DEFAULT"
-    elif "sample" in use.reader:
-        key = "SAMPLE_DEFAULT"
-    else:
-        key = "FLAG_DEFAULT"
-    default = bool(_waffle_setting(key))
+    default = answer_without_row(use)
     return f'"{use.name}": ({default}, ""),  # {one_line(use.place)}'
 
 
@@ -185,12 +190,6 @@ def _models() -> tuple[Any, ...]:
     )
 
 
-def _waffle_setting(key: str) -> Any:
-    from waffle.utils import get_setting  # noqa: PLC0415 - an app that few projects have
-
-    return get_setting(key)
-
-
 def _convert_row(stored: Any, relations: Sequence[Relation]) -> Any:
     """The setting's value for a switch, sample or flag; a SchemaError if it cannot be copied."""
     if hasattr(stored, "active"):  # a switch
@@ -230,7 +229,7 @@ def _share(stored: Any) -> str:
 
 
 def _has_usual_cookie() -> bool:
-    return bool(_waffle_setting("COOKIE") == "dwf_%s")
+    return bool(waffle_setting("COOKIE") == "dwf_%s")
 
 
 def _languages(flag: Any) -> tuple[list[str], list[str]]:
@@ -328,7 +327,7 @@ def _general_notes(values: Mapping[str, Any], kinds: set[type]) -> Iterator[str]
             "and raft_doctor show which."
         )
     for key in ("OVERRIDE", "FLAG_DEFAULT", "SWITCH_DEFAULT", "SAMPLE_DEFAULT"):
-        if _waffle_setting(key):
+        if waffle_setting(key):
             yield _("WAFFLE_%s has no counterpart here") % key
 
 

@@ -55,7 +55,8 @@ class Command(TerminalCommand):
         undeclared = [name for name in constance.CONFIG if name not in declared()]
         notes = review_code("constance").notes if options.dry_run else []
         if undeclared and not options.partial:
-            snippet = _snippet(constance, uploads)
+            advice = _("Declare keys and passwords with secret=True, or the import will show them.")
+            snippet = [f"# {advice}", *_snippet(constance, uploads)]
             return declare_first(terminal, undeclared, snippet, is_dry=options.dry_run, notes=notes)
         stored = _read_values(constance) | not_declared(undeclared)
         for name, line in uploads.items():
