@@ -96,7 +96,7 @@ def _keeping_user_and_body(request: HttpRequest) -> Iterator[None]:
         with suppress(RawPostDataException, RequestDataTooBig):
             _ = request.body  # from now on, it can be read again
     attributes = vars(request)
-    before = {name: attributes[name] for name in ("user", "auth") if name in attributes}
+    before = {name: value for name, value in attributes.items() if name in {"user", "auth"}}
     try:
         yield
     finally:

@@ -7,9 +7,10 @@ from pathlib import Path
 
 import pytest
 from django import forms
-from django.core.checks import run_checks
+from django.core.checks import WARNING, run_checks
 from django.test import modify_settings
 
+from raft_config.checks import check_deployment
 from raft_config.schema import Setting
 
 from .conftest import run
@@ -174,3 +175,60 @@ def test_ordinary_check_searches_no_folder(monkeypatch):
     assert searched == []
     deployment_messages()
     assert searched == [Path.cwd()]
+
+
+# -- settings in templates
+
+OUR_PROCESSOR = "raft_config.context_processors.settings"
+
+
+def hints_with(settings, *processors):
+    """The hints by place. Both commands must give them, and neither may fail."""
+    settings.TEMPLATES = [{**settings.TEMPLATES[0], "OPTIONS": {"context_processors": processors}}]
+    ended = run("unused", "--json")
+    hints = {hint["place"]: hint["problem"] for hint in ended.json["in_templates"]}
+    messages = [message for message in check_deployment() if message.obj]
+    assert {message.obj: message.msg for message in messages} == hints
+    assert not any(message.is_serious(WARNING) for message in messages)
+    assert ended.code == 0
+    return hints
+
+
+def test_undeclared_setting_in_a_template_gets_a_hint(settings):
+    page = [
+        "{% if config.STAGE and not config.NEW_CHEKOUT %}",
+        "{{ price|add:config.GONE }}",
+        "{{ config.new_checkout }}",
+        "{% include 'part.html' with config=other is_new=config.PAY %}",  # a former name
+        "{% setting 'gone' as gone %}",
+    ]
+    Path("page.html").write_text("\n".join(page))
+    hints = hints_with(settings, OUR_PROCESSOR)
+    assert list(hints) == [f"page.html:{line}" for line in range(1, 6)]
+    assert run("unused").lines[1] == (
+        'page.html:1: NEW_CHEKOUT is not declared in RAFT_CONFIG["SETTINGS"], so it is false or '
+        "empty here. Did you mean 'NEW_CHECKOUT'?"
+    )
+
+
+def test_template_gets_no_hint_for_what_is_not_a_missing_setting(settings):
+    files = {
+        "right.html": "{{ config.STAGE.UPPER }}{{ config.as_dict }}{% setting 'new-checkout' %}",
+        "optional.html": LOAD + "{% setting 'GONE' 'a default' %}",
+        "script.html": "{{ a }}<script>config.GONE</script>{{ b }}",
+        "others.html": "{{ app.config.GONE }}{{ site_config.GONE }}{% static 'config.GONE' %}",
+        "comment.html": "{# {{ config.A }} #}{% verbatim %}{{ config.B }}{% endverbatim %}",
+        "loop.html": "{% for name, config in plugins %}{{ config.GONE }}",
+        "with.html": "{% with config=plugin %}{{ config.GONE }}",
+        "as.html": "{% get_solo 'shop.Options' as config %}{{ config.GONE }}",
+        "front.vue": "{{ config.GONE }}",
+    }
+    for name, text in files.items():
+        Path(name).write_text(text)
+    assert hints_with(settings, OUR_PROCESSOR) == {}
+
+
+@pytest.mark.parametrize("processors", [[], [OUR_PROCESSOR, "constance.context_processors.config"]])
+def test_only_a_likely_typo_gets_a_hint_if_config_may_be_something_else(settings, processors):
+    Path("page.html").write_text("{{ config.GONE }}{{ config.stage }}\n{{ config.NEW_CHEKOUT }}")
+    assert list(hints_with(settings, *processors)) == ["page.html:2"]

@@ -15,6 +15,7 @@ from django.utils.translation import gettext as _
 from ... import history
 from ...checks.project_files import TEXTS, ProjectFiles, project_folders
 from ...checks.project_names import settings_named_in, wrong_names_in
+from ...checks.template_names import undeclared_in_template
 from ...conf import get_config
 from ...exceptions import noop
 from ...live.value_set import Loaded
@@ -40,10 +41,13 @@ def _unused(terminal: Terminal, options: Namespace) -> Exit:
     files = ProjectFiles(options.folders or project_folders(or_current_folder=True))
     named: set[str] = set()
     wrong = []
+    hints = []
     for file in files.read():
         named |= settings_named_in(file)
         for use, problem in wrong_names_in(file):
             wrong.append({"flag": use.flag, "place": use.place, "problem": problem})
+        for place, problem in undeclared_in_template(file):
+            hints.append({"place": place, "problem": problem})
 
     removable = [name for name, setting in declared().items() if not setting.permanent]
     unnamed = [name for name in removable if name not in named]
@@ -60,10 +64,16 @@ def _unused(terminal: Terminal, options: Namespace) -> Exit:
     has_unused = bool(lines)
     if not has_unused:
         lines.append(_("Nothing is unused"))
-    lines += [f"{mistake['place']}: {mistake['problem']}" for mistake in wrong]
+    lines += [f"{mistake['place']}: {mistake['problem']}" for mistake in (*wrong, *hints)]
 
     notes = _notes(files, has_unused=has_unused)
-    data = {"unnamed": unnamed, "settled": settled, "undeclared": wrong, "notes": notes}
+    data = {
+        "unnamed": unnamed,
+        "settled": settled,
+        "undeclared": wrong,
+        "in_templates": hints,
+        "notes": notes,
+    }
     terminal.answer(data, map(one_line, [*lines, *notes]))
     return Exit.FOUND if has_unused or wrong else Exit.DONE
 
