@@ -74,9 +74,8 @@ class RevertOrRestoreView(WritingView):
         raise NotImplementedError
 
     def preview_or_submit(self) -> Response:
-        is_dry_run = self.body.get("dry_run", False)
-        self.catch_up(is_dry_run=is_dry_run)
-        if not is_dry_run:
+        self.catch_up()
+        if not self.is_dry_run:
             return self.submit(self._allowed_plan)
         plan = self.plan()
         user = self.request.user

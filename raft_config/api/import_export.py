@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from typing import Final
+from typing import Any, Final
 
 from django.utils import translation
 from rest_framework.request import Request
@@ -61,14 +61,16 @@ class ImportView(WritingView):
     def post(self, request: Request) -> Response:
         """Set what the file says as one entry; with `prune`, reset what is set and not in it."""
         prune = self.query.get("prune", False)
-        is_dry_run = self.query.get("dry_run", False)
-        self.catch_up(is_dry_run=is_dry_run)
+        self.catch_up()
         plan = import_export.plan_import_here(
             parsing.parse_body(request), prune=prune, user=request.user
         )
         self.require_changeable(plan.forbidden)
-        skipped = {"unknown": list(plan.unknown), "from_environment": plan.from_environment}
-        if is_dry_run:
+        skipped: dict[str, Any] = {
+            "unknown": list(plan.unknown),
+            "from_environment": plan.from_environment,
+        }
+        if self.is_dry_run:
             return self.preview(plan, unchanged=plan.unchanged, **skipped)
         outcome = self.write(lambda: None if plan.is_empty else plan)
         if not outcome.index:

@@ -56,7 +56,7 @@ class HistoryQuery(ExportQuery):
     origin = Text("Only changes from here, such as admin, api, cli, python, schedule or guard.")
     since = Instant(required=False, help_text="Only changes from this instant on.")
     until = Instant(required=False, help_text="Only changes before this instant.")
-    search = Text("Only changes with this in the name or comment.")
+    search = Text("Only changes with this in the setting's name or label, or in the comment.")
     before = Number("Only changes before this index: the next page.")
     after = Number("Only changes after this index.")
     limit = Number(
@@ -102,21 +102,29 @@ class CommentSerializer(StrictSerializer):
 
 
 class RequestNoteSerializer(CommentSerializer):
-    """What any change may say, in a query or a body."""
+    """What any change may say."""
 
     without_approval = Text(
         "In an emergency: why the change cannot wait for a second person.",
         allow_blank=False,
         max_length=MAX_COMMENT_CHARACTERS,
     )
+    # A field, and not a header: a release without it then refuses the request, instead of making
+    # the change.
+    dry_run: s.BooleanField = Flag(required=False, help_text=DRY_RUN)
 
 
-class ResetQuery(RequestNoteSerializer):
+class WriteQuery(RequestNoteSerializer):
+    """The same options in a query, where everything is a string."""
+
+    dry_run = s.BooleanField(required=False, help_text=DRY_RUN)
+
+
+class ResetQuery(WriteQuery):
     expected = Number(EXPECTED)
 
 
-class ImportQuery(RequestNoteSerializer):
-    dry_run = s.BooleanField(required=False, help_text=DRY_RUN)
+class ImportQuery(WriteQuery):
     prune = s.BooleanField(required=False, help_text="Reset what is set here and not in the file.")
 
 
@@ -175,13 +183,11 @@ class SetOneSerializer(RequestScheduleSerializer):
 
 class RevertRequestSerializer(RequestNoteSerializer):
     index = Index(help_text="The entry to undo.")
-    dry_run = Flag(required=False, help_text=DRY_RUN)
     force = Flag(required=False, help_text="Also undo settings that were changed again since.")
 
 
 class RestoreRequestSerializer(RequestNoteSerializer):
     index = Index(help_text="Go back to the values after this entry.")
-    dry_run = Flag(required=False, help_text=DRY_RUN)
     names = s.ListField(child=Text(), required=False, help_text="Only these settings.")
 
 

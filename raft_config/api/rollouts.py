@@ -24,7 +24,7 @@ class RolloutView(WritingView):
             raise Http404
         return Response(progress.as_data(), headers={"Cache-Control": "no-store"})
 
-    @operation("start_rollout", answers.WrittenSerializer, 404, body=inputs.StartRolloutSerializer)
+    @operation("start_rollout", answers.PlannedSerializer, 404, body=inputs.StartRolloutSerializer)
     def post(self, _request: Request, name: str) -> Response:
         """Give the value to the visitors of each step in turn, and then to everybody."""
         self.require_known_and_changeable(name)
@@ -32,18 +32,22 @@ class RolloutView(WritingView):
         steps = [(step["if"], step["duration"]) for step in self.body["steps"]]
         options = {key: self.body[key] for key in self.body.keys() & {"guard", "min_requests"}}
         options["expected_index"] = self.body.get("expected")
-        read_latest(name)
+        self._read_latest(name)
         return self.submit(
             lambda: changes.plan_rollout(name, values[name], steps, **options), warnings
         )
 
     @operation(
-        "change_rollout", answers.WrittenSerializer, 404, body=inputs.ChangeRolloutSerializer
+        "change_rollout", answers.PlannedSerializer, 404, body=inputs.ChangeRolloutSerializer
     )
     def patch(self, _request: Request, name: str) -> Response:
         """Pause the roll-out, continue it, take its next step now, or take it back."""
         self.require_known_and_changeable(name)
         action = self.body["action"]
         expected = self.body.get("expected")
-        read_latest(name)
+        self._read_latest(name)
         return self.submit(lambda: changes.plan_action(name, action, expected_index=expected))
+
+    def _read_latest(self, name: str) -> None:
+        if not self.is_dry_run:  # a dry run catches up by itself, and works without a majority
+            read_latest(name)

@@ -15,7 +15,6 @@ from .. import history
 from ..history import states
 from ..history.timeline_text import timeline_data, timeline_in_words
 from ..live.cache import latest
-from ..writing.delivery import catch_up_to_plan
 from ..writing.plan import ChangePlan
 from ..writing.schedule_changes import Cancellation, plan_cancel, plan_edit, plan_end, plan_keep
 from . import answers, inputs, problems, writes
@@ -60,7 +59,7 @@ class ScheduleWritingView(WritingView):
         """Write, if the user may change every setting of this scheduled change."""
 
         def make_plan() -> ChangePlan | Cancellation:
-            catch_up_to_plan(self.author.request_id)
+            self.catch_up()
             names = plan_cancel(schedule_id).names
             if not any(map(self.may_view, names)):
                 raise Http404
@@ -71,12 +70,12 @@ class ScheduleWritingView(WritingView):
 
 
 class ScheduleView(ScheduleWritingView):
-    @operation("cancel", answers.WrittenSerializer, 404, query=inputs.RequestNoteSerializer)
+    @operation("cancel", answers.PlannedSerializer, 404, query=inputs.WriteQuery)
     def delete(self, _request: Request, schedule_id: int) -> Response:
         """Cancel the scheduled change. The user must be allowed to change every setting in it."""
         return self.change(schedule_id, plan_cancel)
 
-    @operation("edit_schedule", answers.WrittenSerializer, 404, body=inputs.EditScheduleSerializer)
+    @operation("edit_schedule", answers.PlannedSerializer, 404, body=inputs.EditScheduleSerializer)
     def patch(self, _request: Request, schedule_id: int) -> Response:
         """Replace the scheduled change in one entry. What is left out stays unchanged."""
         raw_values = self.body.get("values", {})
@@ -91,14 +90,14 @@ class ScheduleView(ScheduleWritingView):
 
 
 class EndView(ScheduleWritingView):
-    @operation("end_now", answers.WrittenSerializer, 404, body=inputs.RequestNoteSerializer)
+    @operation("end_now", answers.PlannedSerializer, 404, body=inputs.RequestNoteSerializer)
     def post(self, _request: Request, schedule_id: int) -> Response:
         """End a running temporary value now: the earlier value returns."""
         return self.change(schedule_id, plan_end)
 
 
 class KeepView(ScheduleWritingView):
-    @operation("keep_for_good", answers.WrittenSerializer, 404, body=inputs.RequestNoteSerializer)
+    @operation("keep_for_good", answers.PlannedSerializer, 404, body=inputs.RequestNoteSerializer)
     def post(self, _request: Request, schedule_id: int) -> Response:
         """Keep a running temporary value for good."""
         return self.change(schedule_id, plan_keep)

@@ -1,6 +1,8 @@
 """Turns the body of a request into a plan, and the plan's outcome into a response.
 
 permissions -> valid values -> expected indexes -> write -> 200, 202 or a problem
+
+A dry run takes the same steps, but answers with a preview instead of writing.
 """
 
 from __future__ import annotations
@@ -18,6 +20,7 @@ from django.db import Error as DatabaseFailure
 from django.http import HttpRequest
 from django.utils.functional import cached_property
 from django.utils.translation import gettext as _
+from rest_framework.exceptions import APIException
 from rest_framework.request import Request
 from rest_framework.response import Response
 
@@ -51,7 +54,8 @@ Warnings = Mapping[str, Sequence[str]]
 
 
 class WritingView(SettingsView):
-    _dry_run_warnings: Sequence[Consequence] = ()
+    _dry_run_warnings: Sequence[Consequence] | None = None
+    """None until a dry run has tried to catch up; not empty if that has failed."""
 
     def dispatch(self, request: HttpRequest, *args: Any, **kwargs: Any) -> Any:
         with ExitStack() as self._until_answered, recording_writes() as self._writes:
@@ -90,6 +94,20 @@ class WritingView(SettingsView):
         comment = self._write_options.get("comment", "")
         request_id = self._write_options.get("request_id")
         return Author(self.request.user, comment, Origin.API, request_id)
+
+    @property
+    def is_dry_run(self) -> bool:
+        return bool(self._write_options.get("dry_run"))
+
+    def _refuse_dry_run_in_body(self) -> None:
+        """The body of a DELETE is ignored, so `dry_run` there would make the change for real."""
+        try:
+            body = parse_body(self.request)
+        except APIException:  # a client may send any other body
+            return
+        if isinstance(body, Mapping) and body.get("dry_run"):
+            problem = _("With DELETE, send it in the URL: ?dry_run=true.")
+            raise problems.invalid({"dry_run": [problem]})
 
     # -- permissions
 
@@ -133,10 +151,21 @@ class WritingView(SettingsView):
 
     def submit(
         self,
-        make_plan: PlanMaker,
+        make_plan: Callable[[], ChangePlan | Cancellation],
         warnings: Warnings | None = None,
         conflict_status: HTTPStatus = HTTPStatus.CONFLICT,
     ) -> Response:
+        """Make the change and answer. For a dry run, only check it and show what it would do."""
+        if self.is_dry_run:
+            self.catch_up()
+            plan = make_plan()
+            if isinstance(plan, ChangePlan):
+                plan = self._prepare(plan)
+            plan.validate()
+            self._check_expected(plan, conflict_status)
+            return self.preview(plan, warnings=warnings)
+        if self.request.method == "DELETE":
+            self._refuse_dry_run_in_body()
         outcome = self.write(make_plan, conflict_status)
         return self.outcome_response(outcome, warnings)
 
@@ -148,10 +177,8 @@ class WritingView(SettingsView):
             plan = make_plan()
             if not isinstance(plan, ChangePlan):
                 return plan
-            _validate_names(plan)
             expected.update(plan.expected)
-            times = self._write_options.keys() & {"apply_at", "expires_at"}
-            return replace(plan, **{key: self._write_options[key] for key in times})
+            return self._prepare(plan)
 
         try:
             outcome = write(checked_plan, self.author, lambda plan: plan.effects(self.request.user))
@@ -161,19 +188,39 @@ class WritingView(SettingsView):
             self.require_all_changeable(outcome.names)
         return outcome
 
-    def catch_up(self, *, is_dry_run: bool) -> None:
-        """Apply the latest changes. Call this before reading the values that a plan depends on."""
-        if is_dry_run:
-            self._dry_run_warnings = catch_up_or_warn()
-        else:
-            catch_up_to_plan(self.author.request_id)
+    def _prepare(self, plan: ChangePlan) -> ChangePlan:
+        """Check the plan's names, and add the start and the end that the client has sent."""
+        _validate_names(plan)
+        times = self._write_options.keys() & {"apply_at", "expires_at"}
+        return replace(plan, **{key: self._write_options[key] for key in times})
 
-    def preview(self, plan: ChangePlan | Cancellation, **extra: Any) -> Response:
-        """Answer a dry run."""
+    def _check_expected(self, plan: ChangePlan | Cancellation, status: HTTPStatus) -> None:
+        """For a dry run: raise the conflict that the state machine would find."""
+        may_be_behind = bool(self._dry_run_warnings)
+        if may_be_behind or isinstance(plan, Cancellation):
+            return
+        loaded = latest()
+        changed = [name for name, index in plan.expected.items() if loaded.index_of(name) != index]
+        if changed:
+            raise _conflict(ConflictError(sorted(changed)), plan.expected, status)
+
+    def catch_up(self) -> None:
+        """Apply the latest changes. Call this before reading the values that a plan depends on."""
+        if not self.is_dry_run:
+            catch_up_to_plan(self.author.request_id)
+        elif self._dry_run_warnings is None:
+            self._dry_run_warnings = catch_up_or_warn()
+
+    def preview(
+        self, plan: ChangePlan | Cancellation, *, warnings: Warnings | None = None, **extra: Any
+    ) -> Response:
+        """Answer a dry run. `warnings` are added to the plan's own warnings."""
         effects = plan.dry_run(self.request.user)
-        effects.consequences.extend(self._dry_run_warnings)
+        effects.consequences.extend(self._dry_run_warnings or ())
         changes = answers.ChangedSerializer(sorted(effects.differences), many=True).data
-        return Response({"dry_run": True, "changes": changes, **extra, **effects.as_data()})
+        data = {"dry_run": True, "changes": changes, **extra, **effects.as_data()}
+        _add_warnings(data, warnings)
+        return Response(data)
 
     def outcome_response(self, outcome: Outcome, warnings: Warnings | None = None) -> Response:
         """Answer 200 for a change that is applied here, 202 for one that is stored for later.
@@ -188,9 +235,13 @@ class WritingView(SettingsView):
         elif outcome.schedule_id:
             pending = {"schedule_id": outcome.schedule_id}
         data = {"index": index, "request_id": self.author.request_id, **outcome.as_data()}
-        for name, texts in (warnings or {}).items():
-            data.setdefault("warnings", {}).setdefault(name, []).extend(texts)
+        _add_warnings(data, warnings)
         return uncached(data | pending, HTTPStatus.ACCEPTED if pending else HTTPStatus.OK)
+
+
+def _add_warnings(data: dict[str, Any], warnings: Warnings | None) -> None:
+    for name, texts in (warnings or {}).items():
+        data.setdefault("warnings", {}).setdefault(name, []).extend(texts)
 
 
 def _validate_names(plan: ChangePlan) -> None:

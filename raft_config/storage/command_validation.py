@@ -112,15 +112,19 @@ def _check_update(command: Command) -> None:
     if command.expires_at is None:
         return
     _check_instant(command.expires_at)
-    if command.reset:
+    refuse_temporary_reset(command)
+    if command.apply_at is not None and command.expires_at <= command.apply_at:
+        raise InvalidCommandError("The change must not expire before it applies.")
+
+
+def refuse_temporary_reset(command: Command) -> None:
+    if command.reset and command.expires_at is not None:
         raise InvalidCommandError(
             noop(
                 "A reset cannot be temporary. Set the default as a value that expires, or "
                 "schedule a change that sets the value."
             )
         )
-    if command.apply_at is not None and command.expires_at <= command.apply_at:
-        raise InvalidCommandError("The change must not expire before it applies.")
 
 
 def _check_nesting(command: Command) -> None:

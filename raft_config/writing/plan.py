@@ -21,6 +21,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
 
 from .. import permissions
 from .._time import datetime_at
+from ..conf import get_config
 from ..conf.translation import localized_message
 from ..exceptions import ConflictError, InvalidCommandError, noop
 from ..history.forecast import Timeline
@@ -31,6 +32,7 @@ from ..live.rollout import Rollout
 from ..live.tracebacks import hides_secrets
 from ..schema import Conditional, SchemaError, declared, present_names
 from ..state_machine import ROLLOUTS, Answer, Command
+from ..storage.command_validation import refuse_temporary_reset
 from . import delivery
 from .change_effects import effects_of
 from .command_builder import (
@@ -51,6 +53,7 @@ from .differences import Difference, text_to_show
 from .earlier_state import adapt_for_undo
 from .files import store_contents
 from .from_python import PlanOptions, write_from_python
+from .large_changes import split_into_parts
 from .stored_change import StoredChange
 from .trial import Present
 
@@ -344,7 +347,9 @@ class ChangePlan:
     def validate(self) -> None:
         """Raise what `propose` would raise for the plan's values and times, but change nothing."""
         period(self.apply_at, self.expires_at, is_retry=False)
-        self.encoded()
+        command = self._command_for(self.encoded().texts)
+        refuse_temporary_reset(command)
+        split_into_parts(command, get_config().timing.max_command_bytes)  # raises if too large
 
     def encoded(self) -> Encoded:
         """Validate and encode the values.

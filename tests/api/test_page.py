@@ -52,7 +52,7 @@ def test_page_runs_as_it_stands(server, ada, tmp_path, capsys):
                 check(command, printed, site, tmp_path)
                 ran[kind] += 1
     assert ran["console"] >= 12
-    assert ran["python"] == 2
+    assert ran["python"] == 4
     assert capsys.readouterr().out.endswith("BANNER {'value': 'Sale!'}\n")
 
 

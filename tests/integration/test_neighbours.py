@@ -12,6 +12,7 @@ import pytest
 import requests
 
 from ..process.databases import program
+from ..project.test_docs import snippets
 from ..support.peers import PATIENCE_SECONDS, eventually
 from ..support.project import ROOT, Project
 
@@ -222,3 +223,83 @@ def test_hooks_of_the_project_stay_under_uwsgi_and_a_worker_gets_changes(project
             assert session.get(url, timeout=PATIENCE_SECONDS).text == "[1] True True 20"
             project.run("django", "raft_config", "set", "MAX_ITEMS=30")
             assert session.get(url, timeout=PATIENCE_SECONDS).text == "[1] True True 30"
+
+
+# -- a second factor
+
+OTP_SETTINGS = """
+ALLOWED_HOSTS = ["testserver"]
+ROOT_URLCONF = "mysite.urls"
+PASSWORD_HASHERS = ["django.contrib.auth.hashers.MD5PasswordHasher"]
+INSTALLED_APPS += ["django.contrib.admin", "django.contrib.sessions", "rest_framework.authtoken"]
+INSTALLED_APPS += ["django_otp", "django_otp.plugins.otp_static"]
+MIDDLEWARE = [
+    "django.contrib.sessions.middleware.SessionMiddleware",
+    "django.contrib.auth.middleware.AuthenticationMiddleware",
+    "django_otp.middleware.OTPMiddleware",
+]
+"""
+
+OTP_URLS = """
+from django.urls import include, path
+from django_otp.admin import OTPAdminSite
+
+urlpatterns = [
+    path("admin/", OTPAdminSite().urls),
+    path("api/", include("raft_config.api.urls")),
+    path("ofrep/", include("raft_config.ofrep")),
+]
+"""
+
+TRY_EACH_LOGIN = """
+from base64 import b64encode
+from django.contrib.auth.models import User
+from django.test import Client
+from rest_framework.authtoken.models import Token
+
+User.objects.all().delete()
+ada = User.objects.create_superuser("ada", password="secret")
+device = ada.staticdevice_set.create()
+device.token_set.create(token="123456")
+token = Token.objects.create(user=User.objects.create_superuser("script"))
+clients = {
+    "password": Client(headers={"Authorization": "Basic " + b64encode(b"ada:secret").decode()}),
+    "session": Client(),
+    "verified": Client(),
+    "token": Client(headers={"Authorization": f"Token {token.key}"}),
+}
+login = {"username": "ada", "password": "secret"}
+clients["session"].login(**login)
+second_factor = {"otp_device": device.persistent_id, "otp_token": "123456"}
+clients["verified"].post("/admin/login/", login | second_factor)
+for name, client in clients.items():
+    responses = {
+        "write": client.put("/api/MAX_ITEMS/", {"value": 30}, "application/json"),
+        "watch": client.get("/api/watch/"),
+        "ofrep": client.post("/ofrep/v1/evaluate/flags/MAX_ITEMS", {}, "application/json"),
+        "public": client.get("/api/public/"),
+    }
+    print(f"{name}:", *(key for key, response in responses.items() if response.status_code == 200))
+"""
+
+
+def test_api_needs_the_second_factor_only_with_the_advice_of_its_page(project):
+    if not find_spec("django_otp"):
+        pytest.skip("django-otp is not installed")
+    project.configure(OTP_SETTINGS)
+    project.write("mysite/urls.py", OTP_URLS)
+    project.run("django", "migrate", "--skip-checks")
+    assert shell(project, TRY_EACH_LOGIN).splitlines()[:2] == [
+        "password: write watch ofrep public",
+        "session: write watch ofrep public",
+    ]
+
+    module, options = (code for _, code in snippets("docs/api.md") if "VerifiedSession" in code)
+    project.write("mysite/authentication.py", module)
+    project.configure(OTP_SETTINGS + options)
+    assert shell(project, TRY_EACH_LOGIN).splitlines() == [
+        "password: public",
+        "session: public",
+        "verified: write watch ofrep public",
+        "token: write watch ofrep public",
+    ]

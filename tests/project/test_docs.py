@@ -55,7 +55,7 @@ PAGES_ABOUT_THE_PROJECT = [
 
 RUN_BY_THEIR_OWN_TEST = {
     "README.md": ("installed/test_quickstart.py", 5),
-    "docs/api.md": ("api/test_page.py", 8),
+    "docs/api.md": ("api/test_page.py", 11),
     "docs/approval.md": ("approvals/test_page.py", 4),
     "docs/celery.md": ("installed/test_celery.py", 5),
     "docs/cli.md": ("cli/test_pages.py", 4),
