@@ -245,14 +245,19 @@ class CopiedDatabaseError(UnavailableError):
 class ConflictError(ProposalError):
     """A value was changed since the caller read it. Nothing of the command was applied."""
 
-    def __init__(self, names: Sequence[str]) -> None:
-        super().__init__(
-            noop(
+    def __init__(self, names: Sequence[str], *, can_be_forced: bool = False) -> None:
+        """`can_be_forced`: `config.revert` has found a later change, so a retry would not help."""
+        if can_be_forced:
+            sentence = noop(
+                "%(names)s was changed again since. Pass force=True to revert to the older value "
+                "anyway."
+            )
+        else:
+            sentence = noop(
                 "Somebody else has changed %(names)s in the meantime, so nothing was saved. "
                 "Check the present value, then try again."
-            ),
-            names=", ".join(names),
-        )
+            )
+        super().__init__(sentence, names=", ".join(names))
         self.names = tuple(names)
         """The settings that were changed in the meantime."""
 

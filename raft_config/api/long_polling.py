@@ -13,7 +13,7 @@ from __future__ import annotations
 import asyncio
 import threading
 import time
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import wraps
@@ -88,7 +88,7 @@ class NewChanges:
     """Changes, oldest first, and the index to continue from."""
 
     index: int
-    changes: list[Record]
+    changes: Sequence[Record]
 
 
 def changes_after(index: int, names: Collection[str] | None) -> NewChanges:
@@ -98,7 +98,7 @@ def changes_after(index: int, names: Collection[str] | None) -> NewChanges:
     """
     _require_in_history(index)
     applied = latest().version
-    changes: list[Record] = []
+    changes: Sequence[Record] = []
     while not changes and index < applied:
         window = min(applied, index + WINDOW_ENTRIES)
         changes, last_index = oldest_page(names=names, after_index=index, before_index=window + 1)

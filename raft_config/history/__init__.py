@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 from .._lazy import exports
 
 if TYPE_CHECKING:
+    from .decoding import decode
     from .records import (
         changes,
         difference,
@@ -24,23 +25,16 @@ if TYPE_CHECKING:
     )
     from .states import timeline
 
-__all__ = [
-    "changes",
-    "difference",
-    "latest",
-    "oldest_index",
-    "plans",
-    "restoring",
-    "scheduled",
-    "texts_at",
-    "timeline",
-    "undoing",
-]
+__all__ = ["changes", "decode", "difference", "latest", "plans", "scheduled", "timeline"]
+
+# Internal: do not use these in new programs. They stay because earlier releases exported them.
+__all__ += ["oldest_index", "restoring", "texts_at", "undoing"]
 
 # Lazy, because each web process imports `watcher`, and most of them only read.
 __getattr__ = exports(
     __name__,
     {
+        ".decoding": ("decode",),
         ".records": (
             "changes",
             "difference",

@@ -7,14 +7,16 @@ continues from that entry's index.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Any, Final, NamedTuple
 
 from django.db.models import QuerySet
 from django.db.models.functions import Coalesce, Length
 
 from ..models import Change as ChangeRow
+from ..state_machine import Record
 from ..storage.rows import iter_records
-from .records import Change, changes, matching_rows
+from .records import changes, matching_rows
 
 PAGE_CHARACTERS: Final = 2_000_000
 """A page is full when its old and new values and its comments have this many characters."""
@@ -30,7 +32,7 @@ full.
 class Page(NamedTuple):
     """One page of changes, and the index from which the next page continues."""
 
-    changes: list[Change]
+    changes: Sequence[Record]
     last_index: int | None
     """The index that filled the page; None if the page has all matching changes."""
 

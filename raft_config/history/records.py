@@ -4,8 +4,8 @@ The history is part of the replicated state, so it is the same on all nodes, eve
 compacted. It has the last `HISTORY_ENTRIES` changes of settings, and as many records of changes
 that were scheduled or cancelled.
 
-Values are encoded, as they are stored: `declared()[name].decode_given(text)` gives the value. Each
-function makes only a few queries, all of which use a database index.
+Values are encoded, as they are stored: `decoding` turns them into Python values. Each function
+makes only a few queries, all of which use a database index.
 """
 
 from __future__ import annotations
@@ -35,7 +35,6 @@ from ..state_machine import (
     ChangeRequest,
     Origin,
     Plan,
-    Record,
     Rewrite,
     Scheduled,
     State,
@@ -47,9 +46,7 @@ from ..state_machine import (
 from ..state_machine import Value as ValueRecord
 from ..storage import stored_settings, stored_version
 from ..storage.rows import iter_plans, iter_records, last_records, whole_schedule
-
-Change = Record
-"""One setting changed by one entry: index, name, old, new (texts, None: not set), note."""
+from .decoding import Change as Change  # noqa: PLC0414 - other modules import it from here
 
 Texts = dict[str, str]
 Reversal = tuple[Texts, tuple[str, ...], dict[str, int]]
@@ -190,7 +187,7 @@ def request_events(limit: int = 1, **filters: Any) -> Iterator[tuple[int, Change
 def recent(name: str, limit: int) -> list[Change]:
     """The last changes of one setting, also under its former names; newest first."""
     former = (old for old, present in present_names().items() if present == name)
-    return last_records(database(), (name, *former), limit)
+    return [Change.of(record) for record in last_records(database(), (name, *former), limit)]
 
 
 def latest(names: Collection[str] | None = None) -> dict[str, Change]:
@@ -274,7 +271,7 @@ def texts_at(index: int) -> Texts:
 
 
 def difference(from_index: int, to_index: int) -> dict[str, tuple[str | None, str | None]]:
-    """The names that differ between two indexes, with both texts."""
+    """The names that differ between two indexes, with both encoded values."""
     before, after = texts_at(from_index), texts_at(to_index)
     return {
         name: (before.get(name), after.get(name))
@@ -444,7 +441,7 @@ def _unavailable(index: int) -> HistoryUnavailableError:
 
 
 def _load_changes(rows: QuerySet[ChangeRow]) -> list[Change]:
-    return list(iter_records(rows))
+    return [Change.of(record) for record in iter_records(rows)]
 
 
 def _rows() -> QuerySet[ChangeRow]:

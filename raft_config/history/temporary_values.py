@@ -12,7 +12,7 @@ from typing import Final
 from ..live.setting_state import SettingState, before_and_after, state_in
 from ..models import AnsweredRequest, PlanRecord
 from ..schema import present_names
-from ..state_machine import FIRE_PREFIX, Origin, Plan, is_end
+from ..state_machine import FIRE_PREFIX, Origin, Plan, Record, is_end
 from ..storage.rows import iter_plans
 from .records import Change, database, plan_at, recent, under_present_names
 
@@ -23,7 +23,7 @@ SEARCHED_CHANGES: Final = 100
 """How many recent changes of one setting `were_temporary` searches."""
 
 
-def scheduled_end_times(changes: Iterable[Change]) -> dict[int, float]:
+def scheduled_end_times(changes: Iterable[Record]) -> dict[int, float]:
     """Map the index of each change that started a scheduled temporary value to its end time."""
     started = {change.index for change in changes if change.origin == Origin.SCHEDULE}
     end_times = _recorded_end_times(started)
@@ -57,7 +57,7 @@ def _started_schedule_ids(indexes: Collection[int]) -> dict[int, int]:
     return schedule_ids
 
 
-def find_end_id(change: Change) -> int:
+def find_end_id(change: Record) -> int:
     """The schedule id of the end of the value that `change` set; 0 if the value was permanent.
 
     The id is the index of the change, unless the change resumed an earlier temporary value.

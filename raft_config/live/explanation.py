@@ -1,4 +1,4 @@
-"""Which value a visitor gets, and why: for the admin, the API and the command line."""
+"""Which value a visitor gets, and why: for the admin, the API, the command line and Python."""
 
 from __future__ import annotations
 
@@ -13,13 +13,15 @@ from django.utils.translation import gettext as _
 
 from .. import permissions
 from ..exceptions import InvalidCommandError, noop
-from ..schema import Conditional, Setting, declared, display
+from ..schema import MASK, Conditional, Setting, declared, display, own
 from ..schema.conditions.conditional import ALL, NODE, Clause, Condition, parse_condition
 from ..schema.conditions.localized import clause_phrase, phrase
+from ..schema.resolution import declared_salt
 from .attributes import USER_ATTRIBUTES, user_model
+from .cache import state
 from .pins import pinned
 from .reader import Reader
-from .visitors import Visitor, for_everybody
+from .visitors import Visitor, current_visitor, for_everybody, is_node_built_in
 
 logger = logging.getLogger("raft_config")
 
@@ -30,6 +32,7 @@ class Verdict:
 
     condition: str
     decides: bool
+    """Whether this is the first condition that holds."""
     reason: str
     """A translated phrase, such as "ada is at 63 %, outside 50 %"."""
 
@@ -39,7 +42,7 @@ class Explanation:
     """A value and its reason."""
 
     value: Any
-    """The value that code would read, given only what is known about the visitor."""
+    """What code would read, given what is known of the visitor. `config.explain` masks a secret."""
     source: str
     """As `config.source`: "environment", "cluster" or "default"."""
     reason: str
@@ -47,6 +50,7 @@ class Explanation:
     condition: str = ""
     """The condition that decides; "" if none holds."""
     verdicts: tuple[Verdict, ...] = ()
+    """The result of each condition, in order."""
     is_certain: bool = True
     """False if the real visitor may get another value. `reason` then says what that depends on."""
     assumed: tuple[str, ...] = ()
@@ -62,13 +66,30 @@ class _Check(NamedTuple):
     reason: str
 
 
-def explain(name: str, visitor: Visitor) -> Explanation:
-    """The value of a declared setting for this visitor, and its reason."""
+def explain_read(name: str) -> Explanation:
+    """Explain what `config.NAME` returns here. A secret is masked. Raises KeyError."""
+    explanation = explain(name, current_visitor.get())
+    if declared()[name].is_secret:
+        return replace(explanation, value=MASK)
+    return replace(explanation, value=own(explanation.value))
+
+
+def explain(name: str, visitor: Visitor | None) -> Explanation:
+    """The value of a declared setting for this visitor, and its reason.
+
+    `visitor` is None for code that runs outside a request, such as a task.
+    """
     with pinned() as loaded:
         source = Reader().source(name)
+        overridden = state.overlay
+        if name in overridden:
+            return replace(_explain_override(name, overridden[name], visitor), source=source)
         conditional = loaded.conditional.get(name)
         if conditional is not None:
-            return replace(explain_conditions(name, conditional, visitor), source=source)
+            return replace(_explain_conditional(name, conditional, visitor), source=source)
+        if source == "default" and not loaded.is_complete:
+            reason = _("the default, because the settings cannot be loaded from the database")
+            return Explanation(loaded.values[name], source, reason)
         reasons = {
             "environment": _("the environment variable %s of this node") % declared()[name].env,
             "cluster": _("set for everybody"),
@@ -78,10 +99,30 @@ def explain(name: str, visitor: Visitor) -> Explanation:
         return Explanation(loaded.values[name], source, reason)
 
 
+def _explain_override(name: str, value: Any, visitor: Visitor | None) -> Explanation:
+    if not isinstance(value, Conditional):
+        return Explanation(value, "cluster", _("overridden by a test"))
+    # An override does not inherit the salt of the stored value.
+    conditional = replace(value, salt=value.salt or declared_salt(name))
+    return _explain_conditional(name, conditional, visitor)
+
+
+def _explain_conditional(name: str, value: Conditional, visitor: Visitor | None) -> Explanation:
+    """Like `explain_conditions`, but also for a read without a visitor; see `value_for_visitor`."""
+    if visitor is not None and not visitor.ignores_conditions:
+        return explain_conditions(name, value, visitor)
+    if visitor is None and value.for_nodes and is_node_built_in():
+        for_node = explain_conditions(name, value.for_nodes, Visitor())
+        if for_node.condition:
+            return for_node
+    return Explanation(value.value, "cluster", _("there is no visitor, so no condition holds"))
+
+
 def explain_conditions(name: str, conditional: Conditional, visitor: Visitor) -> Explanation:
     """Like `explain`, but for a conditional value that may not have been saved yet."""
     with pinned() as loaded:
         salt = loaded.salt_for(name, conditional)
+    visitor.has_failed = False  # the failure may have been that of another setting
     deciding, value = visitor.decide(name, conditional, salt)
     try:
         with for_everybody():  # as in `decide`

@@ -21,6 +21,7 @@ from django.http import HttpRequest
 
 from ..conf import close_match, did_you_mean
 from ..schema import MASK, Conditional, Setting, declared, own
+from ..schema.declarations import LATER_METHODS
 from ..storage.local.version_file import TOKEN
 from .cache import ProcessValues, latest, state
 from .pins import Pin, current, pin, pinned
@@ -30,12 +31,6 @@ from .visitors import Visitor, value_for_visitor, visiting, visitor_of
 T = TypeVar("T")
 
 _offering: Final = threading.Lock()
-
-_LATER_METHODS: Final = frozenset(
-    {"context", "is_switched_off", "switch_off", "resume", "aswitch_off", "aresume"}
-)
-"""Methods that a setting of the same name overrides, because a project may have declared it before
-the method existed. Each is defined as `_NAME`, and found by `__getattr__`."""
 
 
 class Reader:
@@ -79,7 +74,7 @@ class Reader:
             if name.startswith("_"):
                 raise AttributeError(name)
             settings = declared()
-            if name in _LATER_METHODS and name not in settings:
+            if name in LATER_METHODS and name not in settings:
                 return getattr(self, f"_{name}")
             if name not in settings:
                 raise unknown_attribute(name)

@@ -75,6 +75,8 @@ class Visitor:
     """Whether a condition on a share has used the visitor's id or django-waffle's cookies."""
     unavailable: frozenset[str] = frozenset()
     """Attributes that a condition needed, but that require a request or a user object."""
+    ignores_conditions = False
+    """True within `for_everybody`."""
     has_failed = False
     """Whether evaluating the conditions raised an exception, which has been logged."""
     _cached_user: Any = None
@@ -400,6 +402,8 @@ class RequestVisitor(Visitor):
 
 class _Everybody(Visitor):
     """A visitor for whom no condition holds."""
+
+    ignores_conditions = True
 
     def value_of(self, name: str, conditional: Conditional) -> Any:  # noqa: ARG002
         return conditional.value

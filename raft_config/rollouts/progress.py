@@ -349,7 +349,9 @@ def _changed_at(index: int, alias: str) -> float:
     return times.filter(index__gte=index).first() or time.time()
 
 
-def _final_state(name: str, change: Record, rollout: Rollout, later: list[Record]) -> RolloutState:
+def _final_state(
+    name: str, change: Record, rollout: Rollout, later: Sequence[Record]
+) -> RolloutState:
     """How the roll-out that `change` replaced has ended. `later` are the changes after it."""
     if is_take_back(change):
         return TAKEN_BACK

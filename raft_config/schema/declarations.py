@@ -33,6 +33,13 @@ RESERVED_NAMES: Final = frozenset(
 )
 """The names of `config`'s own attributes, which settings cannot use."""
 
+LATER_METHODS: Final = frozenset(
+    {"context", "is_switched_off", "switch_off", "resume", "aswitch_off", "aresume"}
+    | {"explain", "restore", "revert", "aexplain", "arestore", "arevert"}
+)
+"""Methods of `config` that a setting of the same name overrides, because a project may have
+declared it before the method existed. Each is defined as `_NAME`, and found by `__getattr__`."""
+
 _VARIABLE: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
 
 

@@ -7,7 +7,7 @@ process that only reads does not load it.
 from __future__ import annotations
 
 import time
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from datetime import datetime
 from functools import cache
 from importlib import import_module
@@ -27,10 +27,12 @@ from ..schema import bind
 from ..storage.local.version_file import version_file_of
 
 if TYPE_CHECKING:
+    from django.http import HttpRequest
     from typing_extensions import Unpack
 
+    from ..live.explanation import Explanation
     from ..live.meta import Meta
-    from .from_python import PlanOptions, SetOptions
+    from .from_python import Options, ResetOptions, SetOptions
 
 CONSISTENCIES: Final = ("local", "linearizable")
 
@@ -93,19 +95,22 @@ class DeclaredConfig(Reader):
         return int(answer.index)
 
     def reset(
-        self, *names: str, expected: Mapping[str, int] | None = None, **options: Unpack[SetOptions]
+        self,
+        *names: str,
+        expected: Mapping[str, int] | None = None,
+        **options: Unpack[ResetOptions],
     ) -> int:
         """Return to the declared defaults, even if a later release changes them."""
         return self.update({}, reset=names, expected=expected, **options)
 
-    def _switch_off(self, name: str, **options: Unpack[PlanOptions]) -> int:
+    def _switch_off(self, name: str, **options: Unpack[Options]) -> int:
         """Off for everybody, until `resume`. Its conditions are kept.
 
         A flag is false meanwhile; another setting has its value for everybody else.
         """
         return int(_module(".proposals").switch(name, options, off=True))
 
-    def _resume(self, name: str, **options: Unpack[PlanOptions]) -> int:
+    def _resume(self, name: str, **options: Unpack[Options]) -> int:
         """End a `switch_off`: the same visitors get the same values again."""
         return int(_module(".proposals").switch(name, options, off=False))
 
@@ -115,6 +120,39 @@ class DeclaredConfig(Reader):
     ) -> bool:
         """Change a setting if its latest value is `old_value`; return whether it was."""
         return bool(_module(".proposals").compare_and_set(name, old_value, new_value, options))
+
+    def _revert(self, index: int, *, force: bool = False, **options: Unpack[Options]) -> int | None:
+        """Undo the change with this index. Return the new index, or None if nothing had to change.
+
+        If one of its settings was changed again since, this raises ConflictError, unless `force` is
+        true. A change that was only scheduled is cancelled. Raises HistoryUnavailableError.
+        """
+        new_index: int | None = _module(".undo_from_python").revert(index, options, force=force)
+        return new_index
+
+    def _restore(
+        self, index: int, *, names: Iterable[str] | None = None, **options: Unpack[Options]
+    ) -> int | None:
+        """Set all settings, or only `names`, as they were just after the change with this index.
+
+        Return the new index, or None if nothing had to change. Scheduled changes are not cancelled.
+        Raises HistoryUnavailableError.
+        """
+        new_index: int | None = _module(".undo_from_python").restore(index, options, names=names)
+        return new_index
+
+    def _explain(self, name: str, request: HttpRequest | None = None, **known: Any) -> Explanation:
+        """Which value a visitor gets, and why: `config.explain("BETA", user=user)`.
+
+        The visitor is given as for `context`. Without one, it explains what `config.NAME` returns
+        at this place in the code. Raises KeyError.
+        """
+        from ..live.explanation import explain_read  # noqa: PLC0415 - few processes need it
+
+        if request is None and not known:
+            return explain_read(name)
+        with self._context(request, **known):
+            return explain_read(name)
 
     def read(
         self,
@@ -212,7 +250,10 @@ class DeclaredConfig(Reader):
         return await sync_to_async(self.update)(values, reset=reset, expected=expected, **options)
 
     async def areset(
-        self, *names: str, expected: Mapping[str, int] | None = None, **options: Unpack[SetOptions]
+        self,
+        *names: str,
+        expected: Mapping[str, int] | None = None,
+        **options: Unpack[ResetOptions],
     ) -> int:
         return await sync_to_async(self.reset)(*names, expected=expected, **options)
 
@@ -225,14 +266,33 @@ class DeclaredConfig(Reader):
     async def aread(self, name: str, **options: Any) -> Any:
         return await sync_to_async(self.read)(name, **options)
 
-    async def _aswitch_off(self, name: str, **options: Unpack[PlanOptions]) -> int:
+    async def _aswitch_off(self, name: str, **options: Unpack[Options]) -> int:
         return await sync_to_async(self._switch_off)(name, **options)
 
-    async def _aresume(self, name: str, **options: Unpack[PlanOptions]) -> int:
+    async def _aresume(self, name: str, **options: Unpack[Options]) -> int:
         return await sync_to_async(self._resume)(name, **options)
 
-    if TYPE_CHECKING:
-        switch_off, resume, aswitch_off, aresume = _switch_off, _resume, _aswitch_off, _aresume
+    async def _arevert(
+        self, index: int, *, force: bool = False, **options: Unpack[Options]
+    ) -> int | None:
+        return await sync_to_async(self._revert)(index, force=force, **options)
+
+    async def _arestore(
+        self, index: int, *, names: Iterable[str] | None = None, **options: Unpack[Options]
+    ) -> int | None:
+        return await sync_to_async(self._restore)(index, names=names, **options)
+
+    async def _aexplain(
+        self, name: str, request: HttpRequest | None = None, **known: Any
+    ) -> Explanation:
+        return await sync_to_async(self._explain)(name, request, **known)
+
+    if TYPE_CHECKING:  # see LATER_METHODS
+        switch_off, aswitch_off = _switch_off, _aswitch_off
+        resume, aresume = _resume, _aresume
+        revert, arevert = _revert, _arevert
+        restore, arestore = _restore, _arestore
+        explain, aexplain = _explain, _aexplain
 
 
 class Config(DeclaredConfig):

@@ -14,7 +14,7 @@ class Difference(NamedTuple):
 
     name: str
     old: str | None
-    """As it is stored, in JSON; None if the setting has its default. Likewise `new`."""
+    """Encoded, for `history.decode`; None if the setting has its default. Likewise `new`."""
     new: str | None
 
     @classmethod

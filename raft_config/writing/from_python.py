@@ -42,11 +42,16 @@ class Options(AnswerOptions, total=False):
     user: object
 
 
-class SetOptions(_Common, total=False):
-    """The options of `config.set`."""
+class ResetOptions(_Common, total=False):
+    """The options of `config.reset`."""
 
     user: object
     apply_at: datetime | None
+
+
+class SetOptions(ResetOptions, total=False):
+    """The options of `config.set`."""
+
     expires_at: datetime | None
 
 
@@ -63,7 +68,7 @@ class RolloutOptions(Options, total=False):
 
 
 def write_from_python(
-    make_plan: Callable[[], Writable], author: Author, *, may_wait: bool = True
+    make_plan: Callable[[], Writable | None], author: Author, *, may_wait: bool = True
 ) -> Answer:
     """`write` for a program. Raises AwaitingApprovalError if the change has become a request."""
     describe = _effects_to_log if author.origin == Origin.PYTHON else _no_effects

@@ -393,7 +393,9 @@ def _number_of(due_at):
 def go_back(interface, action, index):
     """`action` is "revert" or "restore"."""
     force = {"force": True} if action == "revert" else {}
-    if interface == "python":
+    if interface == "python" and hasattr(config, action):
+        getattr(config, action)(index, **force, **AUTHOR)
+    elif interface == "python":  # a node of an earlier release
         plans = import_module("raft_config.writing.reverts")
         getattr(plans, f"plan_{action}")(index).propose(**AUTHOR)
     elif interface == "admin":

@@ -140,7 +140,7 @@ def revert(value):
     return Change(
         "PRICE",
         lambda: before == config.PRICE,
-        None,
+        lambda **who: config.revert(index, **who),
         f"revert {index}",
         ("POST", "revert/", {"index": index}),
         (f"{HISTORY}{index}/revert/", {}),

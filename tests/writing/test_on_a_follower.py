@@ -121,6 +121,7 @@ WAYS_BACK_TO_30 = {
     "import on the command line": lambda _ada: run("import", "file.json"),
     "import in the API": lambda ada: post(ada, "import/", FILE),
     "import in the admin": import_in_the_admin,
+    "restore in Python": lambda _ada: config.restore(2),
     "restore on the command line": lambda _ada: run("restore", "2"),
     "restore in the API": lambda ada: post(ada, "restore/", {"index": 2}),
     "restore in the admin": lambda ada: ada.send(f"{HISTORY}2/restore/"),
@@ -201,6 +202,13 @@ def test_a_dry_run_in_the_api_warns_only_without_a_leader(behind, ada, path, bod
     assert [change["name"] for change in answer["changes"]] == ["PRICE"]
     assert [consequence["kind"] for consequence in answer["consequences"]] == ["not_current"]
     assert "consequences" not in post(ada, path, body).json()
+
+
+def test_a_dry_run_that_cannot_catch_up_reports_no_conflict_with_a_newer_index(behind, ada):
+    with leader_down(behind):
+        answer = ada.client.delete("/api/settings/PRICE/?dry_run=true&expected=3").json()
+    assert [consequence["kind"] for consequence in answer["consequences"]] == ["not_current"]
+    assert ada.client.delete("/api/settings/PRICE/?dry_run=true&expected=2").status_code == 409
 
 
 def test_without_a_leader_the_api_does_not_say_that_there_is_nothing_to_do(behind, ada):

@@ -142,8 +142,11 @@ def answering(before, word, status):
 
 
 def going_back(before, word, index):
+    def python(number, **who):
+        return getattr(config, word)(number if index == "{n}" else index, **who)
+
     api = ("POST", f"{word}/", {"index": index})
-    return verb(before, None, f"{word} {index}", api, (f"{HISTORY}{index}/{word}/", {}))
+    return verb(before, python, f"{word} {index}", api, (f"{HISTORY}{index}/{word}/", {}))
 
 
 VERBS = {

@@ -21,9 +21,10 @@ from ...exceptions import noop
 from ...exchange.file_formats import decode_text
 from ...live import config
 from ...live.cache import latest
-from ...live.explanation import described_visitor, explain
+from ...live.explanation import Explanation, described_visitor, explain
 from ...live.setting_state import state_in
 from ...live.value_set import Loaded
+from ...live.visitors import Visitor
 from ...schema import MASK, Conditional, Setting, declared, groups
 from ...schema.files import as_data_url
 from ...schema.formatting import json_value
@@ -43,11 +44,24 @@ from .write_options import (
 )
 
 
+def _visitor_options(parser: ArgumentParser, user_help: str) -> None:
+    parser.add_argument("--user", metavar="NAME", help=user_help)
+    parser.add_argument(
+        "--with",
+        action="append",
+        default=[],
+        dest="known",
+        metavar="ATTRIBUTE=VALUE",
+        help=_("another attribute of the visitor, like --with country=CH"),
+    )
+
+
 def _list_arguments(parser: ArgumentParser) -> None:
     parser.add_argument(
         "--changed", action="store_true", help=_("only settings that do not have their default")
     )
     parser.add_argument("--group", help=_("only the settings of this group"))
+    _visitor_options(parser, _("show the values that this user gets, and why"))
     json_option(parser)
 
 
@@ -62,6 +76,9 @@ def _list(terminal: Terminal, options: Namespace) -> Exit:
         if options.changed:
             changed = {name for name in names if config.source(name) != "default"}
             names = [name for name in names if name in changed or name in loaded.unreadable]
+        if options.user is not None or options.known:
+            visitor = described_visitor(options.user, options.known)
+            return _list_for_visitor(terminal, names, visitor, loaded)
         data = [_setting_data(name, loaded) for name in names]
         source_labels = {"cluster": "stored"} if is_single_site() else {}
         lines = []
@@ -69,6 +86,30 @@ def _list(terminal: Terminal, options: Namespace) -> Exit:
             source = loaded.problem_of(name) or config.source(name)
             lines.append(f"{present_line(name, loaded)}  ({source_labels.get(source, source)})")
     return terminal.answer(data, lines)
+
+
+def _list_for_visitor(
+    terminal: Terminal, names: Sequence[str], visitor: Visitor, loaded: Loaded
+) -> Exit:
+    rows = []
+    lines = []
+    for name in names:
+        explanation = explain(name, visitor)
+        row = _setting_data(name, loaded)
+        row["value"] = json_value(declared()[name], explanation.value)
+        row["condition"] = explanation.condition or None
+        row["reason"] = explanation.reason
+        row["is_certain"] = explanation.is_certain
+        rows.append(row)
+        lines.append(_explanation_line(name, explanation))
+    return terminal.answer(rows, lines)
+
+
+def _explanation_line(name: str, explanation: Explanation) -> str:
+    reason = one_line(explanation.reason)
+    if not explanation.is_certain:
+        return f"{name}: {reason}"
+    return f"{name} = {value_line(declared()[name], explanation.value)}  ({reason})"
 
 
 def _setting_data(name: str, loaded: Loaded) -> dict[str, Any]:
@@ -114,15 +155,7 @@ def _get(terminal: Terminal, options: Namespace) -> Exit:
 
 def _explain_arguments(parser: ArgumentParser) -> None:
     parser.add_argument("name")
-    parser.add_argument("--user", metavar="NAME", help=_("the user who reads the setting"))
-    parser.add_argument(
-        "--with",
-        action="append",
-        default=[],
-        dest="known",
-        metavar="ATTRIBUTE=VALUE",
-        help=_("another attribute of the visitor, like --with country=CH"),
-    )
+    _visitor_options(parser, _("the user who reads the setting"))
     json_option(parser)
 
 
@@ -144,11 +177,7 @@ def _explain(terminal: Terminal, options: Namespace) -> Exit:
     reasons += [
         one_line("  " + _("Assumed: %s") % assumption) for assumption in explanation.assumed
     ]
-    reason = one_line(explanation.reason)
-    if explanation.is_certain:
-        line = f"{options.name} = {value_line(setting, explanation.value)}  ({reason})"
-    else:
-        line = f"{options.name}: {reason}"
+    line = _explanation_line(options.name, explanation)
     return terminal.answer(data, [line, *reasons] if options.verbosity > 1 else [line])
 
 

@@ -1,0 +1,73 @@
+"""Gives programs the history's values as Python objects, so they need not parse what is stored."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Any
+
+from ..schema import MASK, own, setting_of
+from ..schema.formatting import written_text
+from ..schema.masking import revealing_unknown
+from ..state_machine import Record, inner_texts, is_off
+
+
+def decode(name: str, text: str | None) -> Any:
+    """The Python value for an encoded value of this setting: a `Conditional` if it has conditions.
+
+    None stands for the default, as it is declared today. For a setting that is switched off, the
+    result is what everybody gets meanwhile.
+
+    A secret is masked as "********". So is the value of a setting that was removed, or whose type
+    no longer fits, because it may have been a secret.
+    """
+    setting = setting_of(name)
+    if setting is None or setting.is_secret:
+        return MASK
+    if text is None:
+        return own(setting.default)
+    with revealing_unknown(is_allowed=False):
+        return written_text(name, text, lambda _setting, value: own(value))
+
+
+@dataclass(frozen=True, slots=True)
+class Change(Record):
+    """One setting changed by one entry. Unlike the state machine, it knows the declarations."""
+
+    @classmethod
+    def of(cls, record: Record) -> Change:
+        return cls(record.index, record.name, record.old, record.new, record.note)
+
+    @property
+    def old_value(self) -> Any:
+        """The value before the change, as `history.decode` returns it. A secret is masked."""
+        return decode(self.name, self.old)
+
+    @property
+    def new_value(self) -> Any:
+        """The value after the change, in the same form."""
+        return decode(self.name, self.new)
+
+    @property
+    def was_set(self) -> bool:
+        """Whether a value was stored before the change. If not, the setting had its default."""
+        return _has_value(self.old)
+
+    @property
+    def is_set(self) -> bool:
+        """Whether a value was stored after the change; False for a reset."""
+        return _has_value(self.new)
+
+    @property
+    def was_switched_off(self) -> bool:
+        """Whether the setting was switched off before the change."""
+        return is_off(self.old)
+
+    @property
+    def is_switched_off(self) -> bool:
+        """Whether the setting was switched off after the change."""
+        return is_off(self.new)
+
+
+def _has_value(text: str | None) -> bool:
+    value_text, _meanwhile_text = inner_texts(text)
+    return value_text is not None
