@@ -69,6 +69,7 @@ nav:
       - etcd.md
       - state-machines.md
   - Reference:
+      - interfaces.md
       - python.md
       - cli.md
       - api.md

@@ -36,7 +36,10 @@ from .schema import Setting, declared
 from .schema.strict_json import plain_value
 from .signals import config_changed
 
-__all__ = ["FOR_EVERYBODY", "RaftConfigProvider"]
+__all__ = ["RaftConfigProvider"]
+
+# Internal: do not use these in new programs. They stay because earlier releases exported them.
+__all__ += ["FOR_EVERYBODY"]
 
 STATUS_SECONDS = 2.0
 """How often the provider checks whether its node knows a leader."""

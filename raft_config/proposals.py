@@ -1,18 +1,14 @@
-"""Changing settings from code, where `config.set` is not enough."""
+"""Editing, cancelling, ending or keeping a scheduled or temporary change from code.
+
+The other names here, such as `propose` and `submit`, are internal. Use `config.update` and
+`config.read` instead.
+"""
 
 from .writing.delivery import catch_up, earlier_answer, read_index, read_latest, submit
 from .writing.proposals import propose
 from .writing.schedule_changes import cancel_schedule, edit_schedule, end_now, keep_for_good
 
-__all__ = [
-    "cancel_schedule",
-    "catch_up",
-    "earlier_answer",
-    "edit_schedule",
-    "end_now",
-    "keep_for_good",
-    "propose",
-    "read_index",
-    "read_latest",
-    "submit",
-]
+__all__ = ["cancel_schedule", "edit_schedule", "end_now", "keep_for_good"]
+
+# Internal: do not use these in new programs. They stay because earlier releases exported them.
+__all__ += ["catch_up", "earlier_answer", "propose", "read_index", "read_latest", "submit"]

@@ -122,7 +122,17 @@ def _signature(found: Any, name: str) -> str:
         parameters = _parameters(found)
         return f"{name}({parameters})" if parameters else name
     prefix = "async " if "async" in found.labels else ""
-    return f"{prefix}{name}({_parameters(found)}) -> {found.returns}"
+    return f"{prefix}{name}({_parameters(found)}) -> {_return_type(found)}"
+
+
+def _return_type(function: Any) -> str:
+    """What a caller gets. The annotation of a decorated generator describes only the generator."""
+    decorators = {decorator.callable_path for decorator in function.decorators}
+    if "contextlib.contextmanager" in decorators:
+        return f"ContextManager[{function.returns.slice}]"
+    if "pytest.fixture" in decorators and str(function.returns).startswith("Iterator["):
+        return str(function.returns.slice)
+    return str(function.returns)
 
 
 def _parameters(found: Any) -> str:

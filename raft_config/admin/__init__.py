@@ -31,7 +31,10 @@ from .model_admins import (
     SnapshotAdmin,
 )
 
-__all__ = [
+__all__ = ["register"]
+
+# Internal: do not use these in new programs. They stay because earlier releases exported them.
+__all__ += [
     "AnsweredRequestAdmin",
     "ClusterAdmin",
     "HistoryAdmin",
@@ -41,7 +44,6 @@ __all__ = [
     "ScheduledAdmin",
     "SettingsAdmin",
     "SnapshotAdmin",
-    "register",
 ]
 
 _MODEL_ADMINS: Final = {

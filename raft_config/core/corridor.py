@@ -1,5 +1,12 @@
-"""The earlier name of `pipeline`, kept for programs that import it."""
+"""The deprecated name of `pipeline`, kept for programs that import it."""
 
-from .pipeline import Storage, perform
+from typing import TYPE_CHECKING
+
+from .._deprecation import renamed
 
 __all__ = ["Storage", "perform"]
+
+if TYPE_CHECKING:
+    from .pipeline import Storage, perform
+else:
+    __getattr__ = renamed(__name__, {name: f"{__package__}.pipeline.{name}" for name in __all__})

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from typing import TYPE_CHECKING
 
+from .._deprecation import renamed
 from .configuration import FIRST_VERSION
 from .messages import Envelope
 
@@ -140,5 +142,8 @@ Event = (
     | ChangeAddress
 )
 
-HearCommit = ApplyCommit
-"""The earlier name of `ApplyCommit`."""
+
+if TYPE_CHECKING:
+    HearCommit = ApplyCommit
+else:
+    __getattr__ = renamed(__name__, {"HearCommit": f"{__name__}.ApplyCommit"})

@@ -27,6 +27,7 @@ from django.utils import translation
 from django.utils.translation import gettext as _
 
 from .. import permissions
+from .._deprecation import warn_renamed
 from ..conf import get_config
 from ..conf.translation import localized_message
 from ..exceptions import InvalidCommandError, InvalidImportError, noop
@@ -34,7 +35,7 @@ from ..history.states import current_states
 from ..live.attribute_checks import check_attributes
 from ..live.cache import latest
 from ..live.setting_state import SettingState, setting_state_of
-from ..live.tracebacks import hides_secrets
+from ..live.tracebacks import WRAPPER_FRAMES, hides_secrets
 from ..schema import SchemaError, Setting, declared, shorten
 from ..schema.encryption import STORED as ENCRYPTED
 from ..schema.resolution import declared_salt
@@ -155,11 +156,13 @@ def plan_import(
     `data` is what `read_settings`, `export` or `json.load` returned. `prune` resets what is
     set here and not in the file; secrets only if the file has secrets. With a `user`, the plan has
     only what they may change, and a setting that they may not see is unknown. `on_progress` is
-    called with the number of values checked so far, and the total. `heard` is its former name.
+    called with the number of values checked so far, and the total. `heard` is its deprecated name.
 
     In a cluster, it first waits for the latest values. Without a majority, it logs a warning and
     uses this node's values; `propose` then raises ConflictError if they were old.
     """
+    if heard is not None:
+        warn_renamed("plan_import(heard=...)", "on_progress=...", wrappers=WRAPPER_FRAMES)
     warnings = catch_up_or_warn()
     compared = latest()
     plan = plan_import_here(data, prune=prune, user=user, on_progress=heard or on_progress)

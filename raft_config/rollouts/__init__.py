@@ -30,16 +30,10 @@ if TYPE_CHECKING:
     from .changes import start
     from .progress import RolloutStatus, under_way
 
-__all__ = [
-    "RolloutStatus",
-    "next_step",
-    "pause",
-    "start",
-    "status",
-    "take_back",
-    "under_way",
-    "unpause",
-]
+__all__ = ["RolloutStatus", "next_step", "pause", "start", "status", "take_back", "unpause"]
+
+# Internal: do not use these in new programs. They stay because earlier releases exported them.
+__all__ += ["under_way"]
 
 # Lazy, because a process that only counts requests needs nothing that writes.
 __getattr__ = exports(

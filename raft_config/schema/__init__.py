@@ -95,6 +95,7 @@ _NAMES = {
 }
 
 if not TYPE_CHECKING:
+    # Internal, except for `Kind`, `declared` and `register_kind`.
     __all__ = ["SchemaError"]
     __all__ += [name for names in _NAMES.values() for name in names]
     __getattr__ = exports(__name__, _NAMES, submodules=True, cache=True)

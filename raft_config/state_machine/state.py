@@ -14,6 +14,7 @@ from dataclasses import dataclass, field
 from itertools import pairwise
 from typing import TypeVar
 
+from .._deprecation import warn_renamed
 from .switching import inner_texts, is_off, kept_text
 from .values import Value
 
@@ -103,6 +104,7 @@ class Scheduled:
     note: Note
     expires_at: float | None = None
     end_of: int = 0
+    """For the end of a temporary value, the index of the change that set it; otherwise 0."""
     interrupts: Mapping[str, int] = field(default_factory=dict)
     """The settings in which this row interrupts a longer temporary value; see `setting_values`.
 
@@ -112,7 +114,8 @@ class Scheduled:
 
     @property
     def guard(self) -> int:
-        """The former name of `end_of`, kept for existing code. The database column still has it."""
+        """The deprecated name of `end_of`. The database column still has it."""
+        warn_renamed("Scheduled.guard", "Scheduled.end_of")
         return self.end_of
 
     @property

@@ -26,12 +26,13 @@ if TYPE_CHECKING:
     from .queries import stored_settings, stored_version
     from .router import RaftRouter
 
-__all__ = [
+__all__ = ["RaftRouter", "sqlite_database"]
+
+# Internal: do not use these in new programs. They stay because earlier releases exported them.
+__all__ += [
     "DatabaseStorage",
-    "RaftRouter",
     "check_command",
     "exempt_from_atomic_requests",
-    "sqlite_database",
     "stored_settings",
     "stored_version",
 ]

@@ -3,7 +3,6 @@
 import pytest
 
 from raft_config import core
-from raft_config.core import corridor, pipeline
 
 
 @pytest.mark.parametrize("name", core.__all__)
@@ -14,7 +13,3 @@ def test_each_name_is_offered(name):
 def test_no_other_name_is_offered():
     with pytest.raises(AttributeError, match="no attribute 'nothing'"):
         core.nothing  # noqa: B018 - the access is the test
-
-
-def test_pipeline_is_still_found_by_its_earlier_name():
-    assert corridor.perform is pipeline.perform

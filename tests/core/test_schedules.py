@@ -313,7 +313,7 @@ def test_each_row_of_the_schedule_is_read_as_what_it_is(machine):
         ChangePart(3, {"Z": "3"}, part),
         ChangeRequest(4, {"X": "4"}, "{}", 50.0, NOTE),
     ]
-    assert [schedule.guard for schedule in machine.scheduled.values()] == [0, 2, 0, 0]
+    assert [schedule.end_of for schedule in machine.scheduled.values()] == [0, 2, 0, 0]
     assert [*map(is_end, machine.scheduled.values())] == [False, True, False, False]
 
 

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import re
+from importlib import import_module
 
 import pytest
 import yaml
 
-import raft_config
-from raft_config import core, memory
-from tools.public_names import reference_text
+from raft_config.api.urls import urlpatterns
+from raft_config.management.commands.raft_config import ACTIONS
+from tools.public_names import listed_entries, reference_text
 
 from .test_docs import PAGES_OF_DOCS, ROOT, snippets
 
@@ -25,10 +26,56 @@ def is_public(name):
     return any(f"{public}.".startswith(f"{name}.") for public in PUBLIC)
 
 
-@pytest.mark.parametrize("package", [raft_config, core, memory])
-def test_names_of_the_package_itself_are_public(package):
-    names = {f"{package.__name__}.{name}" for name in package.__all__ if name != "__version__"}
-    assert names - PUBLIC == set()
+INTERNAL_EXPORTS = {
+    "raft_config": "__version__",
+    "raft_config.admin": (
+        "AnsweredRequestAdmin ClusterAdmin HistoryAdmin LogEntryAdmin MemberAdmin RequestsAdmin "
+        "ScheduledAdmin SettingsAdmin SnapshotAdmin"
+    ),
+    "raft_config.exchange": "ImportPlan from_text to_text",
+    "raft_config.history": "oldest_index restoring texts_at undoing",
+    "raft_config.openfeature": "FOR_EVERYBODY",
+    "raft_config.proposals": "catch_up earlier_answer propose read_index read_latest submit",
+    "raft_config.rollouts": "under_way",
+    "raft_config.status": "ClusterStatus MemberStatus read",
+    "raft_config.storage": (
+        "DatabaseStorage check_command exempt_from_atomic_requests stored_settings stored_version"
+    ),
+}
+"""What earlier releases have exported without documenting it. Do not add to this."""
+
+
+def test_public_module_exports_no_new_name_that_the_reference_lacks():
+    modules = {name.rpartition(".")[0] for name in PUBLIC}
+    modules.remove("raft_config.schema")  # it exports its helpers to the other packages
+    undocumented = {}
+    for module in modules:
+        exported = vars(import_module(module)).get("__all__", ())
+        names = sorted(name for name in exported if f"{module}.{name}" not in PUBLIC)
+        if names:
+            undocumented[module] = " ".join(names)
+    assert undocumented == INTERNAL_EXPORTS
+
+
+def operations_of(interface):
+    """The words in backticks in one column of the table of interfaces."""
+    lines = (ROOT / "docs/interfaces.md").read_text().splitlines()
+    header, *rows = (line.strip("| ").split(" | ") for line in lines if line.startswith("| "))
+    cells = " ".join(row[header.index(interface)] for row in rows)
+    return set(re.findall(r"`([^` ]+)[^`]*`", cells))
+
+
+def test_table_of_interfaces_has_every_subcommand_and_route():
+    assert operations_of("command line") == set(ACTIONS)
+    routes = {re.sub("<.*>", "*", str(route.pattern)) for route in urlpatterns}
+    listed = {re.sub("<.*>", "*", path) for path in operations_of("API")}
+    assert listed == routes - {"", "public/"}
+
+
+def test_table_of_interfaces_has_only_public_names():
+    (config,) = (entry for entry in listed_entries() if entry.heading == "raft_config.config")
+    methods = {f"config.{member}" for member in config.members}
+    assert {f"raft_config.{name}" for name in operations_of("Python") - methods} <= PUBLIC
 
 
 def test_examples_import_only_public_names():

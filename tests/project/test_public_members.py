@@ -70,9 +70,11 @@ def test_each_documented_member_exists(site, admin_user):
     received = {
         "Settings": [Settings],
         "DeclaredConfig": [config],
+        "Explanation": [config.explain("LIMIT")],
+        "Verdict": [config.explain("LIMIT", user=admin_user).verdicts[0]],
         "Meta": [config.meta],
         "StoredFile": [config.TERMS],
-        "Record": [history.changes()[0], history.latest()["LIMIT"]],
+        "Change": [history.changes()[0], history.latest()["LIMIT"]],
         "Scheduled": history.scheduled()[:1],
         "Plan": [next(history.plans())],
         "Note": [history.scheduled()[0].note, approvals.open_requests()[0].note],
@@ -104,9 +106,15 @@ def test_change_in_the_history_has_its_values_and_its_note(site):
     before = timezone.now().timestamp()
     index = config.set("LIMIT", 30, user="eve", comment="A busy week")
     change = history.latest()["LIMIT"]
-    assert {name: getattr(change, name) for name in MEMBERS["Record"]} == {
+    assert {name: getattr(change, name) for name in MEMBERS["Change"]} == {
         "index": index,
         "name": "LIMIT",
+        "old_value": 20,
+        "new_value": 30,
+        "was_set": True,
+        "is_set": True,
+        "was_switched_off": False,
+        "is_switched_off": False,
         "old_text": '{"type":"int","value":20}',
         "new_text": '{"type":"int","value":30}',
         "changed_at": pytest.approx(before, abs=600),

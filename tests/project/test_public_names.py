@@ -11,7 +11,8 @@ from tools.public_names import UndocumentedError, names
 from .test_manual import PAGE
 
 CODE = '''
-from typing import TypedDict, Unpack
+from contextlib import contextmanager
+from typing import Iterator, TypedDict, Unpack
 
 class Common(TypedDict):
     user: str
@@ -31,6 +32,10 @@ class Shop:
     shut = _close
 
     def sell(self, **options: Unpack[Options]) -> int: ...
+
+@contextmanager
+def lunch() -> Iterator[None]:
+    """Close for a while."""
 
 def bake() -> None: ...
 '''
@@ -62,6 +67,11 @@ def test_entry_shows_signatures_texts_and_inherited_options():
 def test_undocumented_entry_is_refused(line):
     with pytest.raises(UndocumentedError, match="needs a docstring"):
         names(line)
+
+
+@pytest.mark.usefixtures("_package")
+def test_context_manager_is_not_shown_as_an_iterator():
+    assert "`lunch() -> ContextManager[None]`" in names("raft_config.lunch")
 
 
 def test_page_explains_each_option_that_it_lists():
