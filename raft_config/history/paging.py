@@ -7,16 +7,14 @@ continues from that entry's index.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from typing import Any, Final, NamedTuple
 
 from django.db.models import QuerySet
 from django.db.models.functions import Coalesce, Length
 
 from ..models import Change as ChangeRow
-from ..state_machine import Record
 from ..storage.rows import iter_records
-from .records import changes, matching_rows
+from .records import Change, changes, matching_rows
 
 PAGE_CHARACTERS: Final = 2_000_000
 """A page is full when its old and new values and its comments have this many characters."""
@@ -32,7 +30,7 @@ full.
 class Page(NamedTuple):
     """One page of changes, and the index from which the next page continues."""
 
-    changes: Sequence[Record]
+    changes: list[Change]
     last_index: int | None
     """The index that filled the page; None if the page has all matching changes."""
 
@@ -56,7 +54,7 @@ def oldest_page(**filters: Any) -> Page:
     if last_index is not None:
         rows = rows.filter(index__lte=last_index)
     records = sorted(iter_records(rows), key=lambda change: (change.index, change.name))
-    return Page(records, last_index)
+    return Page([Change.of(record) for record in records], last_index)
 
 
 def _index_that_fills_page(rows: QuerySet[ChangeRow], limit: int | None = None) -> int | None:

@@ -99,7 +99,8 @@ def test_it_fails_as_the_change_does(api):
 
 def test_it_refuses_a_value_that_is_too_large(api):
     body = {"value": secrets.token_urlsafe(600_000)}
-    problem(dry_run(api, "PUT", "BANNER/", body), 400, "invalid")
+    refusal = problem(dry_run(api, "PUT", "BANNER/", body), 400, "invalid")
+    assert "MAX_COMMAND_BYTES" in str(refusal)
 
 
 def test_it_neither_shows_a_secret_nor_confirms_a_guess(api):

@@ -1,6 +1,7 @@
 """`config.explain` and `list --user` give the value that code reads, and its reason."""
 
 from contextlib import nullcontext
+from dataclasses import replace
 from unittest import mock
 
 import pytest
@@ -8,6 +9,7 @@ from asgiref.sync import async_to_sync
 from django.contrib.auth.models import User
 
 from raft_config import Conditional, Setting, config
+from raft_config.live.cache import latest
 from raft_config.live.visitors import for_everybody
 from raft_config.schema import MASK
 from raft_config.testing import override_config
@@ -55,6 +57,12 @@ def test_reason_says_why_the_rules_do_not_apply(ada):
         assert config.explain("FEE", user=ada).reason == "overridden by a test"
     config.switch_off("FEE")
     assert config.explain("FEE", user=ada).reason == "switched off for everybody"
+
+
+def test_reason_says_if_the_default_is_only_a_stand_in():
+    not_loaded = replace(latest(), is_complete=False)
+    with mock.patch("raft_config.live.pins.latest", return_value=not_loaded):
+        assert "cannot be loaded from the database" in config.explain("TAGS").reason
 
 
 def test_earlier_failure_does_not_spoil_an_explanation(ada):

@@ -8,6 +8,7 @@ from django.utils import timezone
 
 from raft_config import Conditional, Setting, config, history
 from raft_config.exceptions import ConflictError, HistoryUnavailableError, InvalidCommandError
+from raft_config.schema.type_stubs import stubs
 
 pytestmark = pytest.mark.usefixtures("deploy")
 
@@ -86,3 +87,4 @@ def test_setting_wins_over_a_method_of_the_same_name(deploy):
     deploy(revert=Setting(1), restore=Setting(2), explain=Setting(3))
     config.revert = 4
     assert (config.revert, config.restore, config.explain) == (4, 2, 3)
+    assert "revert: int  # type: ignore[assignment" in stubs()
