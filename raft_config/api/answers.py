@@ -132,7 +132,9 @@ class SettingSerializer(SwitchSerializer):
     default = s.JSONField(allow_null=True)
     choices = s.ListField(child=s.JSONField(allow_null=True))
     source_ = s.ChoiceField(SOURCES)
-    problem = s.CharField(required=False, help_text="Why the stored value is not used, if so.")
+    problem = s.CharField(
+        required=False, help_text="Why the stored value or a rule is not used, if so."
+    )
     index = s.IntegerField(help_text="The entry that set it, 0 where it is not set.")
     is_secret = s.BooleanField(source="setting.is_secret")
     is_public = s.BooleanField(source="setting.public")

@@ -42,8 +42,8 @@ def _row(request: Request, name: str, loaded: Loaded, last_change: Record | None
     conditional = loaded.conditional.get(name)
     if conditional is not None:
         row["when"] = json_value(setting, conditional)["when"]
-    if name in loaded.unreadable:
-        row["problem"] = loaded.problem_of(name)
+    if problem := loaded.problem_of(name):
+        row["problem"] = problem
     if name in loaded.off:
         row["switched_off"] = True
         row["held"] = answers.with_conditions(setting, loaded.off[name])

@@ -10,7 +10,8 @@ from typing import Any
 from ..conf.translation import localized_message
 from ..exceptions import InvalidCommandError, noop
 from ..live.attribute_checks import check_attributes
-from ..live.setting_state import state_in
+from ..live.cache import latest
+from ..live.setting_state import setting_state_of, state_in
 from ..live.tracebacks import hides_secrets
 from ..node.node import get_node
 from ..schema import SchemaError
@@ -20,6 +21,7 @@ from ..writing.encryption_keys import require_known_keys
 from ..writing.plan import ChangePlan, Encoded
 from ..writing.schedule_changes import Cancellation, Replacement, plan_from_texts, utc_datetime
 from ..writing.trial import Present
+from ..writing.unknown_parts import value_to_set_again
 
 
 @dataclass(frozen=True)
@@ -67,8 +69,9 @@ def plan_request(request: ChangeRequest) -> ChangePlan | Cancellation:
 
 
 def _requested_value(name: str, text: str) -> Any:
+    changeable_setting(name)
     try:
-        return changeable_setting(name).decode_given(text)
+        return value_to_set_again(state_in(name, text), setting_state_of(name, latest().stored))
     except SchemaError as error:
         problem = noop("%(name)s: the requested value %(problem)s. Request the change again.")
         raise InvalidCommandError(problem, name=name, problem=localized_message(error)) from error

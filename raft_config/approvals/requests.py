@@ -143,7 +143,7 @@ def status_in_words(request: ChangeRequest) -> str:
         RequestStatus.DECLINED: _("Request %(number)d of %(author)s was declined by %(user)s."),
         RequestStatus.WITHDRAWN: _("Request %(number)d of %(author)s was withdrawn."),
         RequestStatus.EXPIRED: _("Request %(number)d of %(author)s has expired."),
-    }[request.status]
+    }.get(request.status, _("Request %(number)d is closed."))
     user = request.answer.user if request.answer else ""
     return text % {"number": request.number, "author": request.note.user, "user": user}
 
@@ -280,7 +280,8 @@ def _require_open(number: int, request: ChangeRequest | None) -> ChangeRequest:
         raise StaleRequestError(problem, number=number)
     if request.status != RequestStatus.OPEN:
         user = request.answer.user if request.answer else ""
-        raise StaleRequestError(_CLOSED[request.status], number=number, user=user)
+        problem = _CLOSED.get(request.status, noop("Request %(number)d is closed."))
+        raise StaleRequestError(problem, number=number, user=user)
     return request
 
 

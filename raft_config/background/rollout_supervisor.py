@@ -243,7 +243,7 @@ def _clear_marker(node: Node, now: float) -> bool:
     if not machine.values([ROLLOUTS]):
         return True
     state = machine.settings()
-    if any(state_in(name, text).rollout for name, text in state.texts()):
+    if any(state_in(name, text).rollout_record for name, text in state.texts()):
         return False
     tallies = Tallies(node.config.database)
     is_claimed = tallies.claim(ROLLOUTS, now, SUPERVISE_SECONDS)

@@ -9,11 +9,12 @@ from typing import Any, Final
 from django.core.checks import CheckMessage, Error, Warning  # noqa: A004 -- Django's name for it
 from django.db import DEFAULT_DB_ALIAS
 from django.db import Error as DatabaseFailure
+from django.utils import translation
 
 from .. import schema
 from ..conf import ETCD, RaftConfig, name_of
 from ..models import Node, ScheduledChange, StoredValue
-from ..state_machine import has_conditions, inner_texts
+from ..state_machine import inner_texts
 from ..storage.local.files import is_in_memory
 from ..storage.queries import select
 from ..storage.vendors import MySQL, PostgreSQL, SQLite
@@ -257,35 +258,29 @@ def check_state_machines_have_tables(config: RaftConfig) -> Iterator[CheckMessag
 
 @checks.add
 def check_stored_values_can_be_read(config: RaftConfig) -> Iterator[CheckMessage]:
-    """W059: its declaration has changed, so the default would apply."""
+    """W059: its declaration has changed, so the default would apply, or a rule be skipped."""
     if schema.problems():
         return
     for name, text, schedule_id in _stored_texts(config):
-        problem = _problem_with(schema.declared()[name], text)
-        if not problem:
-            continue
+        kept_text, _meanwhile = inner_texts(text)
+        given, problem = schema.stored_values.read_stored(schema.declared()[name], kept_text)
         where = f"in the scheduled change {schedule_id}" if schedule_id else "that is stored"
+        if isinstance(problem, schema.DecryptionError):
+            continue  # `migrate` may run without the key, which only the site needs
+        if problem:
+            consequence = f"{problem}, so the default is used in its place."
+        elif schema.stored_values.unreadable_rules(given):
+            with translation.override(None):
+                sentences = schema.stored_values.rule_problems(given)
+            consequence = f"can be read only in part. {' '.join(sentences)}"
+        else:
+            continue
         yield Warning(
-            f"The value of {name} {where} {problem}, so the default is used in its place.",
+            f"The value of {name} {where} {consequence}",
             hint="Correct it in the admin, which shows what is stored; or restore the former "
             "declaration. Nothing was deleted.",
             id="raft_config.W059",
         )
-
-
-def _problem_with(setting: schema.Setting[Any], text: str | None) -> str:
-    """Return why the encoded value, or a value in its rules, cannot be decoded; else ""."""
-    kept, _meanwhile = inner_texts(text)
-    if kept is None:
-        return ""
-    decode = setting.decode_given if has_conditions(kept) else setting.decode
-    try:
-        decode(kept)
-    except schema.DecryptionError:  # `migrate` may run without the key, which only the site needs
-        return ""
-    except schema.SchemaError as error:
-        return str(error)
-    return ""
 
 
 def _stored_texts(config: RaftConfig) -> Iterator[tuple[str, str | None, int | None]]:

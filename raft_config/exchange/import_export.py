@@ -248,7 +248,10 @@ def _read_values(
         try:
             value = entry.read_as(setting)
         except (SchemaError, ValidationError) as error:
-            if name in changeable:
+            if _is_copy_with_unknown_parts(entry, states[name]):
+                already_stored.append(name)
+                del values[name]
+            elif name in changeable:
                 problems[name] = _describe_error(error, setting, entry.line)
             continue
         values[name] = latest().without_conditions(name, value)
@@ -292,6 +295,13 @@ def _is_copy_of(entry: GivenValue, text: str | None) -> bool:
     given = sorted_keys(entry.value, levels=1)
     stored = sorted_keys(json.loads(text), levels=1)
     return repr(given) == repr(stored)
+
+
+def _is_copy_with_unknown_parts(entry: GivenValue, state: SettingState) -> bool:
+    """Whether the entry is this node's own export of a value that it can read only in part."""
+    if state.value_text is None or state.problem:
+        return False
+    return _is_copy_of(entry, json.dumps(without_rollout(state.value_text)))
 
 
 def _check_together(plan: ChangePlan) -> None:

@@ -80,7 +80,7 @@ def _messages_about(
     if state.is_default:
         if is_selection:
             messages.append(_ENVIRONMENT if is_from_environment else _DEFAULT)
-    elif is_unreadable(state):
+    elif is_unreadable(state) or state.unreadable_rules:
         messages.append(_UNREADABLE)
     elif state.name not in in_file:
         messages.append(_SECRET)
@@ -88,7 +88,7 @@ def _messages_about(
         messages.append(_ENVIRONMENT)
     if state.name in in_file and state.end:
         messages.append(_TEMPORARY)
-    if state.name in in_file and state.rollout:
+    if state.name in in_file and state.rollout_record:
         messages.append(_ROLLOUT)
     if state.planned:
         messages.append(_SCHEDULED)

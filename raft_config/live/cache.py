@@ -27,6 +27,7 @@ from django.core.exceptions import AppRegistryNotReady
 from django.core.signals import setting_changed
 from django.db import Error as DatabaseFailure
 from django.dispatch import receiver
+from django.utils import translation
 
 from ..conf import get_config
 from ..exceptions import ConfigurationError, NoTestDatabaseError
@@ -34,7 +35,9 @@ from ..process.queries import query_committed
 from ..process.refresher import Refresher, refresher_of, refreshers
 from ..schema import Conditional, SchemaError, Setting, declared, environment_values, resolve
 from ..schema.resolution import clean_each
-from ..state_machine import has_conditions, is_off
+from ..schema.stored_values import Reading, read_stored, rule_problems, unreadable_rules
+from ..state_machine import inner_texts, is_off
+from ..state_machine.values import has_more_than_value
 from ..storage import queries
 from ..storage.local.version_file import VERSION
 from ..storage.queries import MAX_KEYS
@@ -152,7 +155,8 @@ def may_have_conditions(names: Collection[str], recent: RecentApplies) -> bool:
         and loaded.words is file.words
         and loaded.declared is settings
     ):
-        return any(name in loaded.conditional or name in loaded.off for name in names)
+        values = filter(None, map(loaded.stored_value, names))
+        return any(has_more_than_value(value.text) for value in values)
     if not 0 < len(names) <= MAX_KEYS:
         return bool(names)
     known = [settings[name] for name in names if name in settings]
@@ -171,7 +175,7 @@ def may_have_conditions(names: Collection[str], recent: RecentApplies) -> bool:
         )
     except Exception:  # noqa: BLE001 - `latest` reports the error and provides a fallback
         return True
-    if any(has_conditions(value.text) for value in stored.values()):
+    if any(has_more_than_value(value.text) for value in stored.values()):
         return True
     if identity.version >= published:
         state.without_conditions = current, checked | stored_names
@@ -218,36 +222,46 @@ def _decode_values(settings: Mapping[str, Setting], texts: Mapping[str, str]) ->
     for name, text in texts.items():
         if name in from_environment:
             continue
-        try:
-            if is_off(text):
-                off[name] = values[name]  # it is off even if its value cannot be decoded
+        kept_text, _meanwhile = inner_texts(text)
+        given, problem = _cached_reading(name, text, settings) or _read(
+            name, settings[name], kept_text
+        )
+        if is_off(text):
+            off[name] = given
+            try:
                 values[name] = settings[name].decode(text)
-                off[name] = settings[name].decode_given(text)
-                continue
-            # A secret cannot have conditions, but the setting may have been declared secret after
-            # its conditions were stored.
-            if settings[name].secret or not has_conditions(text):
-                values[name] = settings[name].decode(text)
-                continue
-            cached = _cached_conditional(name, text, settings)
-            conditional[name] = cached or settings[name].decode_given(text)
-            values[name] = conditional[name].value
-        except SchemaError as error:
-            logger.warning("Setting %s: %s; its default is used", name, error)
-            unreadable[name] = error.with_traceback(None)
+            except SchemaError as error:
+                problem = error.with_traceback(None)
+        elif isinstance(given, Conditional):
+            conditional[name] = given
+            values[name] = given.value
+        else:
+            values[name] = given
+        if problem:
+            logger.warning("Setting %s: %s; its default is used", name, problem)
+            unreadable[name] = problem
     values |= from_environment
     return {"values": values, "conditional": conditional, "off": off, "unreadable": unreadable}
 
 
-def _cached_conditional(
-    name: str, text: str, settings: Mapping[str, Setting]
-) -> Conditional | None:
+def _read(name: str, setting: Setting, text: str | None) -> Reading:
+    """Decode a stored value, and log the rules that readers will skip."""
+    reading = read_stored(setting, text)
+    if unreadable_rules(reading.given):
+        with translation.override(None):
+            logger.warning("Setting %s: %s", name, " ".join(rule_problems(reading.given)))
+    return reading
+
+
+def _cached_reading(name: str, text: str, settings: Mapping[str, Setting]) -> Reading | None:
     """Reuse the decoded value if its text is unchanged. Every change reloads all the settings."""
     before = state.loaded
     if before is None or before.declared is not settings or name not in before.conditional:
         return None
     stored = before.stored_value(name)
-    return before.conditional[name] if stored is not None and stored.text == text else None
+    if stored is None or stored.text != text:
+        return None
+    return Reading(before.conditional[name], before.unreadable.get(name))
 
 
 @receiver(setting_changed)

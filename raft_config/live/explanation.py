@@ -17,6 +17,7 @@ from ..schema import MASK, Conditional, Setting, declared, display, own
 from ..schema.conditions.conditional import ALL, NODE, Clause, Condition, parse_condition
 from ..schema.conditions.localized import clause_phrase, phrase
 from ..schema.resolution import declared_salt
+from ..schema.stored_values import is_readable_rule, rule_problem
 from .attributes import USER_ATTRIBUTES, user_model
 from .cache import state
 from .pins import pinned
@@ -64,6 +65,8 @@ class _Check(NamedTuple):
     holds: bool | None
     """None if the result depends on an unknown attribute."""
     reason: str
+    is_unreadable: bool = False
+    """Whether the rule is skipped, although it may be meant for this visitor."""
 
 
 def explain_read(name: str) -> Explanation:
@@ -86,7 +89,10 @@ def explain(name: str, visitor: Visitor | None) -> Explanation:
             return replace(_explain_override(name, overridden[name], visitor), source=source)
         conditional = loaded.conditional.get(name)
         if conditional is not None:
-            return replace(_explain_conditional(name, conditional, visitor), source=source)
+            explanation = _explain_conditional(name, conditional, visitor)
+            if name in loaded.unreadable and not explanation.condition:
+                return replace(explanation, source=source, reason=loaded.problem_of(name))
+            return replace(explanation, source="cluster")
         if source == "default" and not loaded.is_complete:
             reason = _("the default, because the settings cannot be loaded from the database")
             return Explanation(loaded.values[name], source, reason)
@@ -157,6 +163,8 @@ def explain_conditions(name: str, conditional: Conditional, visitor: Visitor) ->
         reason = _("the same for every condition")
     else:
         reason = _("no condition holds")
+    if problems := [check.reason for check in checks if check.is_unreadable]:
+        reason = f"{reason}. {' '.join(problems)}"
     return Explanation(
         value=value,
         source="cluster",
@@ -172,7 +180,10 @@ def _checks(conditional: Conditional, visitor: Visitor, salt: str) -> Iterator[_
     """Yield a check for each condition, up to the first one that certainly holds."""
     taken: defaultdict[str, float] = defaultdict(float)
     perhaps: defaultdict[str, float] = defaultdict(float)  # shares of conditions that may hold
-    for _text, condition, _value in conditional.rules:
+    for text, condition, value in conditional.rules:
+        if not condition.is_readable:
+            yield _Check(holds=False, reason=rule_problem(text, value), is_unreadable=True)
+            continue
         check = _check_comparisons(condition, visitor)
         basis = condition.share_of
         if check.holds is not False and condition.share and (basis or condition.share < ALL):
@@ -184,6 +195,8 @@ def _checks(conditional: Conditional, visitor: Visitor, salt: str) -> Iterator[_
                 perhaps[basis] += condition.share
                 if share_check.holds is False:
                     check = share_check
+        if check.holds is not False and not is_readable_rule(text, value):
+            check = _Check(holds=False, reason=rule_problem(text, value), is_unreadable=True)
         yield check
         if check.holds:
             return
@@ -232,7 +245,7 @@ def _check_share(
     rounded = math.floor(position * scale) / scale
     facts = {"who": who, "place": f"{rounded:g} %"}
     facts["share"] = f"{start:g}\N{EN DASH}{end:g} %" if start else f"{end:g} %"
-    if position < end:
+    if start <= position < end:
         return _Check(holds=True, reason=_("%(who)s is at %(place)s, within %(share)s") % facts)
     return _Check(holds=False, reason=_("%(who)s is at %(place)s, outside %(share)s") % facts)
 

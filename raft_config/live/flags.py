@@ -6,10 +6,12 @@ from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 
 from ..schema import Conditional, declared, own
+from ..schema.strict_json import UnreadableValue
 from .attributes import lower_names
 from .cache import state
 from .pins import current
 from .reader import Reader
+from .value_set import Loaded
 from .visitors import Visitor
 
 FOR_EVERYBODY: Final = "everybody"
@@ -64,7 +66,7 @@ def evaluate(config: Reader, name: str, visitor: Visitor) -> Evaluation:
         # A test without database access also gets the defaults, but that is not an error.
         if not loaded.is_complete and loaded.refresher.problem is not None:
             return Evaluation(error_code="GENERAL", error="This node cannot read its settings.")
-        if name in loaded.unreadable:
+        if _is_unreadable_for(visitor, name, loaded):
             problem = f"The stored value of {name} cannot be read; the admin says why."
             return Evaluation(error_code="PARSE_ERROR", error=problem)
     conditional = state.overlay.get(name, loaded.conditional.get(name))
@@ -83,3 +85,16 @@ def evaluate(config: Reader, name: str, visitor: Visitor) -> Evaluation:
         rule.share is not None for text, rule, _ in conditional.rules if text is condition
     )
     return Evaluation(own(value), "SPLIT" if is_share else "TARGETING_MATCH", condition)
+
+
+def _is_unreadable_for(visitor: Visitor, name: str, loaded: Loaded) -> bool:
+    """Whether the value that is stored for this visitor cannot be read."""
+    is_base_unreadable = name in loaded.unreadable
+    stored = loaded.conditional.get(name)
+    if stored is None:
+        return is_base_unreadable
+    answers = [(text, isinstance(value, UnreadableValue)) for text, value in stored.cases]
+    if all(answer == is_base_unreadable for _text, answer in answers):
+        return is_base_unreadable
+    _condition, answer = visitor.decide(name, Conditional(is_base_unreadable, answers, stored.salt))
+    return bool(answer)

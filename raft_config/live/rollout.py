@@ -3,27 +3,32 @@
 from __future__ import annotations
 
 import json
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, fields, replace
 from typing import Any, Final
 
 from django.utils.translation import gettext as _
 
-from ..core.encoding import dump_json
+from ..core.encoding import Decoder, dump_json
 from ..exceptions import InvalidCommandError, SchemaError, noop
 from ..schema import Conditional
 from ..schema.conditions.conditional import ALL, Condition, parse_condition
+from ..schema.stored_values import plain_if_known, with_unknown_fields
 from ..schema.strict_json import (
+    StoredCondition,
     is_same_value,
     parse_cases,
     parse_typed,
     salt_in,
     typed_text,
+    unknown_fields_in,
+    with_fields,
     with_rollout,
 )
 from ..state_machine import has_conditions
 
 MIN_REQUESTS: Final = 100
 
+_DECODER: Final = Decoder(ignores_unknown=True)
 _UNITS: Final = {"d": 86400, "h": 3600, "m": 60, "s": 1}
 
 
@@ -65,9 +70,33 @@ class Rollout:
     """
     deferred_steps: tuple[int, ...] = ()
     """The indexes of the steps that have ended with too few requests to judge."""
+    unknown_fields: str = field(default="", repr=False)
+    """Internal: the fields that a later release has added to it and to its steps, as JSON."""
+
+    @classmethod
+    def from_record(cls, record: Any) -> Rollout:
+        """Decode the record in a stored value. Raises ValueError if it has an unknown form."""
+        rollout = _DECODER.decode(cls, record)
+        if not 0 <= rollout.step < len(rollout.steps):
+            raise ValueError("The roll-out has no such step.")
+        steps = tuple(
+            replace(step, condition=plain_if_known(StoredCondition(step.condition)))
+            for step in rollout.steps
+        )
+        own_fields = _fields_unknown_to(cls, record)
+        step_fields = [_fields_unknown_to(Step, step) for step in record["steps"]]
+        unknown = dump_json([own_fields, step_fields]) if own_fields or any(step_fields) else ""
+        return replace(rollout, steps=steps, unknown_fields=unknown)
 
     def added_to(self, text: str) -> str:
-        return with_rollout(text, json.loads(dump_json(self)))
+        record = json.loads(dump_json(self))
+        del record["unknown_fields"]
+        if self.unknown_fields:
+            own_fields, step_fields = json.loads(self.unknown_fields)
+            record.update(own_fields)
+            for step, unknown in zip(record["steps"], step_fields, strict=True):
+                step.update(unknown)
+        return with_rollout(text, record)
 
     @property
     def is_at_last_step(self) -> bool:
@@ -75,8 +104,12 @@ class Rollout:
 
     def is_finished_by(self, text: str | None) -> bool:
         """Whether this encoded value completes the last step, giving everybody the new value."""
-        has_value = text is not None and is_same_value(parse_typed(text), parse_typed(self.value))
-        return self.is_at_last_step and has_value
+        if text is None or not self.is_at_last_step:
+            return False
+        try:
+            return is_same_value(parse_typed(text), parse_typed(self.value))
+        except SchemaError:  # written by a later release
+            return False
 
     @property
     def before_without_shares(self) -> str | None:
@@ -104,10 +137,17 @@ class Rollout:
         }
 
 
+def _fields_unknown_to(kind: type[Rollout | Step], record: dict[str, Any]) -> dict[str, Any]:
+    known = {known_field.name for known_field in fields(kind)}
+    return {key: value for key, value in record.items() if key not in known}
+
+
 def _without_shares(text: str, value_text: str) -> str:
     """Remove the shares that give the encoded value `value_text` from the encoded value `text`."""
     stored_type, base_value, cases = parse_cases(text)
     _type, unwanted = parse_typed(value_text)
+    if not all(parse_condition(condition).is_readable for condition, _value in cases):
+        return text  # such a rule may have a share, which must not move
     kept = []
     has_later_share = False
     for condition, value in reversed(cases):
@@ -119,7 +159,8 @@ def _without_shares(text: str, value_text: str) -> str:
         elif has_later_share:
             # Shares add up, so removing this one would move the later one to other visitors.
             kept.append((condition, base_value))
-    return typed_text(stored_type, base_value, kept[::-1], salt_in(text))
+    restored = typed_text(stored_type, base_value, kept[::-1], salt_in(text))
+    return with_fields(restored, unknown_fields_in(text))
 
 
 def widened(present: Conditional, condition: str, value: Any) -> Conditional:
@@ -147,8 +188,8 @@ def widened(present: Conditional, condition: str, value: Any) -> Conditional:
     # Shares come last, so that visitors who match another condition are in neither of the two
     # groups that the guard compares.
     ordered = sorted([*reached, new], key=lambda step: step.share is not None)
-    new_cases = [(str(step), value) for step in ordered]
-    return replace(present, when=[*kept, *new_cases])
+    new_cases = [(plain_if_known(StoredCondition(step)), value) for step in ordered]
+    return with_unknown_fields(replace(present, when=[*kept, *new_cases]), present)
 
 
 def finished(present: Conditional, value: Any) -> Conditional:

@@ -14,9 +14,10 @@ from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import cached_property
-from typing import Any, Final, NamedTuple
+from typing import Any, NamedTuple
 
-from ..core.encoding import Decoder
+from django.utils.translation import gettext as _
+
 from ..schema import (
     Conditional,
     SchemaError,
@@ -27,7 +28,9 @@ from ..schema import (
     present_names,
     setting_of,
 )
-from ..schema.strict_json import ROLLOUT, parse_cases, parse_json
+from ..schema.conditions import parse_condition
+from ..schema.stored_values import Reading, read_stored, unreadable_rules
+from ..schema.strict_json import ROLLOUT, parse_cases, parse_json, parse_typed, unknown_fields_in
 from ..state_machine import (
     ChangeRequest,
     Note,
@@ -36,13 +39,10 @@ from ..state_machine import (
     Record,
     TemporaryEnd,
     Value,
-    has_conditions,
     inner_texts,
     is_off,
 )
 from .rollout import Rollout
-
-_DECODER: Final = Decoder(ignores_unknown=True)
 
 
 class End(NamedTuple):
@@ -111,16 +111,57 @@ class SettingState:
     @cached_property
     def rollout(self) -> Rollout | None:
         """The roll-out in progress, even if it is paused or the setting is switched off."""
+        if self.value_text and self.rollout_record is not None:
+            with suppress(SchemaError, ValueError):  # see `has_unreadable_rollout`
+                parse_typed(self.value_text)
+                return Rollout.from_record(self.rollout_record)
+        return None
+
+    @cached_property
+    def rollout_record(self) -> Any:
+        """The roll-out as it is stored, even in a form that is unknown here; None without one."""
         if self.value_text and f'"{ROLLOUT}":' in self.value_text:
             # The key may belong to a JSON value instead.
-            with suppress(SchemaError, KeyError, ValueError):
-                return _DECODER.decode(Rollout, parse_json(self.value_text)[ROLLOUT])
+            with suppress(SchemaError, KeyError, TypeError):
+                return parse_json(self.value_text)[ROLLOUT]
         return None
+
+    @property
+    def has_unreadable_rollout(self) -> bool:
+        """Whether there is a roll-out that only another release can advance."""
+        if self.rollout is None:
+            return self.rollout_record is not None
+        if self.problem or self.unreadable_rules:
+            return True
+        return not all(parse_condition(step.condition).is_readable for step in self.rollout.steps)
+
+    @property
+    def rollout_problem(self) -> str:
+        """`has_unreadable_rollout` as a sentence, or an empty string."""
+        if not self.has_unreadable_rollout:
+            return ""
+        return _("This release cannot read all of the roll-out, so it takes no further step.")
+
+    @property
+    def unreadable_rules(self) -> list[tuple[str, Any]]:
+        """Those of `cases` that readers skip; see `schema.stored_values`."""
+        return unreadable_rules(self.given)
+
+    @property
+    def whole(self) -> Conditional:
+        """The value with all that a save keeps: its rules, if it has any, and unknown fields."""
+        if self.conditional:
+            return self.conditional
+        fields = {}
+        if self.value_text:
+            with suppress(SchemaError):
+                fields = unknown_fields_in(self.value_text)
+        return Conditional(self.value, unknown_fields=fields)
 
     @property
     def given(self) -> Any:
         """The value as it would be passed to `config.set`: a `Conditional` if it has conditions."""
-        return self._decoded[0]
+        return self._reading.given
 
     @property
     def value(self) -> Any:
@@ -139,8 +180,8 @@ class SettingState:
 
     @property
     def problem(self) -> SchemaError | None:
-        """The error if the stored value cannot be decoded. `value` is then the default."""
-        return self._decoded[1]
+        """The error if the base value cannot be decoded. `value` is then the default."""
+        return self._reading.problem
 
     @cached_property
     def in_force(self) -> Any:
@@ -197,19 +238,9 @@ class SettingState:
             return self.value_text
 
     @cached_property
-    def _decoded(self) -> tuple[Any, SchemaError | None]:
+    def _reading(self) -> Reading:
         setting = self.setting
-        text = self.value_text
-        if setting is None:
-            return None, None
-        if text is None:
-            return setting.default, None
-        try:
-            if has_conditions(text):
-                return setting.decode_given(text), None
-            return setting.decode(text), None
-        except SchemaError as error:
-            return setting.default, error.with_traceback(None)
+        return Reading(None) if setting is None else read_stored(setting, self.value_text)
 
 
 def setting_state_of(

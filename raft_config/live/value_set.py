@@ -15,6 +15,7 @@ from ..conf.translation import localized_message
 from ..process.refresher import Refresher
 from ..schema import Conditional, DecryptionError, SchemaError, Setting, declared, stored_name_of
 from ..schema.resolution import declared_salt, own
+from ..schema.stored_values import rule_problems
 from ..schema.strict_json import ROLLOUT
 from ..state_machine import Value
 from .visitors import current_visitor, value_without_visitor
@@ -58,7 +59,7 @@ class Loaded:
     conditional: Mapping[str, Conditional] = field(default_factory=dict)
     """The settings that have other values for some visitors."""
     unreadable: Mapping[str, SchemaError] = field(default_factory=dict)
-    """The error for each setting that uses its default because its value cannot be decoded."""
+    """The error for each setting whose base value cannot be decoded, and is the default."""
     off: Mapping[str, Any] = field(default_factory=dict)
     """The settings that are switched off, each with the value that resuming restores."""
     for_visitor: Mapping[str, Any] = field(init=False)
@@ -129,11 +130,15 @@ class Loaded:
         return value
 
     def problem_of(self, name: str) -> str:
-        """Return a sentence that says why the stored value cannot be read, or an empty string."""
-        if name not in self.unreadable:
-            return ""
-        problem = localized_message(self.unreadable[name])
-        return _("The default applies, because the value %s.") % problem
+        """Say which parts of the stored value cannot be read, and why; "" if all of it can."""
+        sentences = rule_problems(self.conditions_of(name))
+        if name in self.unreadable:
+            if name in self.conditional:
+                text = _("The default applies where no rule holds, because the value %s.")
+            else:
+                text = _("The default applies, because the value %s.")
+            sentences.insert(0, text % localized_message(self.unreadable[name]))
+        return " ".join(sentences)
 
     def index_of(self, name: str) -> int:
         """Return the index of the entry that last set the setting, or 0 if it is not set."""

@@ -29,7 +29,7 @@ from ..compat import authenticate, django_request, is_api_request
 from ..conf import get_config, name_of
 from ..conf.problem_log import OngoingProblems
 from ..exceptions import ConfigurationError
-from ..schema import Conditional, SchemaError
+from ..schema import Conditional
 from ..schema.conditions.conditional import NODE, SHARE, WAFFLE_COOKIE
 from ..schema.resolution import declared_salt
 from .attributes import (
@@ -510,10 +510,7 @@ def value_without_visitor(name: str, conditional: Conditional) -> Any:
 
 def _request_only_attributes(conditional: Conditional) -> frozenset[str]:
     """Return the tested attributes that need a request: the site, and those from CONTEXT."""
-    try:
-        tested = conditional.attributes
-    except SchemaError:  # written by a later release
-        return frozenset()
+    tested = conditional.attributes
     if get_config().context is None:
         return tested & {"site"}
     return (tested & {"site"}) | (tested - {*ATTRIBUTES, SHARE, WAFFLE_COOKIE})

@@ -79,6 +79,8 @@ TITLES: Final = {
     "test": noop("This is a test message"),
 }
 """The title for each type of message."""
+_OTHER_STATUS: Final = noop("Request closed: %s")
+"""The title for a request that a later release has closed with a new status."""
 
 _for_anybody: Final = revealing_unknown(is_allowed=False)
 """Masks unknown settings, even if the command or page that sends the message may reveal them: the
@@ -112,7 +114,7 @@ class Message:
 
     @property
     def subject(self) -> str:
-        title = _(TITLES[self.type]).replace("%s", labels_of(self.changes))
+        title = _(TITLES.get(self.type, _OTHER_STATUS)).replace("%s", labels_of(self.changes))
         return shorten(f"[{get_config().cluster_id}] {title}", MAX_WIDTH)
 
     @property
@@ -401,7 +403,7 @@ def _reported_rows(after: int) -> QuerySet[Change]:
     # A restore sets its record and then removes it. `old_text=None` selects only the first row.
     is_reported = ~Q(name__startswith=INTERNAL) | Q(name__in=(AUDIT_NAME, REQUEST), old_text=None)
     # The guard sets this record for a step that waits, but not for a take-back.
-    is_reported |= Q(name=ROLLOUTS, origin=Origin.GUARD)
+    is_reported |= Q(name=ROLLOUTS, origin=Origin.GUARD, new_text__contains='"waits":')
     rows = Change.objects.using(get_config().database).filter(is_reported, index__gt=after)
     return rows.exclude(origin=Origin.MAINTENANCE)
 

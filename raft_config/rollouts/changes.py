@@ -16,19 +16,24 @@ from ..live.cache import latest
 from ..live.rollout import MIN_REQUESTS, Rollout, Step, finished, widened
 from ..live.setting_state import SettingState, state_in
 from ..live.tracebacks import hides_secrets
-from ..schema import Conditional, declared, shorten
+from ..schema import Conditional, shorten
 from ..schema.codec import validation_error
 from ..schema.conditions.conditional import parse_condition
-from ..schema.strict_json import with_salt
+from ..schema.strict_json import with_fields, with_salt
 from ..schema.text import parse_duration
 from ..state_machine import Answer, Command, Origin, StrEnum, has_conditions
 from ..writing import delivery, gate
-from ..writing.command_builder import Author, encoded, known_setting
+from ..writing.command_builder import (
+    Author,
+    encoded,
+    known_setting,
+)
 from ..writing.from_python import Options, PlanOptions, write_from_python
 from ..writing.plan import ChangePlan, Encoded, propose_plan
 from ..writing.rollout_rules import check_steps
 from ..writing.rule_warnings import who_keeps_new_value
 from ..writing.stored_change import StoredChange
+from ..writing.unknown_parts import require_known_rules, unreadable_rules_error
 from .guard import GuardOutcome
 from .progress import INTERRUPTED, OFF, RolloutStatus, status
 
@@ -146,7 +151,7 @@ def plan_rollout(
         raise InvalidCommandError(problem)
     text = encoded({name: value})[name]
     new = setting.decode(text)
-    present = state.conditional or Conditional(state.value)
+    present = state.whole
     # Always store the salt. Earlier releases cannot read it, so the roll-out is refused until all
     # members are upgraded.
     present = replace(present, salt=loaded.salt_for(name, present))
@@ -157,7 +162,7 @@ def plan_rollout(
         before = with_salt(before, present.salt)
     elif before and not state.problem:
         # Encode it again: it may be encrypted with a key that is about to be retired.
-        before = setting.encode(present.value)
+        before = with_fields(setting.encode(present.value), present.unknown_fields)
     rollout = Rollout(
         id="",
         value=text,
@@ -186,6 +191,9 @@ def _require_startable(state: SettingState) -> None:
     if state.is_off or state.rollout:
         problem = noop("%(name)s is switched off, or in a roll-out already. End that first.")
         raise InvalidCommandError(problem, name=state.name)
+    require_known_rules(state)
+    if state.unreadable_rules:  # they may have shares, which decide whom a step reaches
+        raise unreadable_rules_error(state.name)
     if state.end:  # starting drops the expiry, so a take-back would make the value permanent
         problem = noop(
             "%(name)s has a temporary value. Start the roll-out after its end, or first set the "
@@ -286,10 +294,12 @@ def _plan_take_back(current: RolloutStatus, restored_text: str | None) -> Rollou
 
 
 def _decode(name: str, text: str) -> Any:
-    try:
-        return declared()[name].decode_given(text)
-    except SchemaError as error:  # a deployment has changed the type
-        raise _invalid(name, error) from error
+    state = state_in(name, text)
+    if state.problem:  # a deployment has changed the type
+        raise _invalid(name, state.problem)
+    if state.has_unreadable_rollout:
+        raise unreadable_rules_error(name)
+    return state.given
 
 
 def _parse_steps(name: str, pairs: Iterable[tuple[str, str | timedelta]]) -> tuple[Step, ...]:

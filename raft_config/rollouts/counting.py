@@ -146,7 +146,10 @@ def _with_sender(draw: Draw, visitor: Visitor, served: RequestVisitor) -> Draw:
 
 def counted(name: str, conditional: Conditional, text: str) -> Conditional:
     """Wrap the conditions in `Counted` if their stored `text` has a watched roll-out."""
-    rollout = state_in(name, text).rollout
+    state = state_in(name, text)
+    if state.problem or state.unreadable_rules:
+        return conditional  # visitors get other values here than the two that the guard compares
+    rollout = state.rollout
     if not (rollout and rollout.has_guard):
         return conditional
     _type, _value, cases = parse_cases(text)

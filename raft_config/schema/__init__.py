@@ -34,6 +34,7 @@ if TYPE_CHECKING:
     from . import lists as lists
     from . import pictures as pictures
     from . import size as size
+    from . import stored_values as stored_values
     from . import text as text
     from .conditions import Conditional as Conditional
     from .conditions import for_everybody as for_everybody

@@ -10,10 +10,11 @@ raise ValidationError.
 
 **The log** is strict, because every node must decode it identically. An encoded value names the
 type that it was written as, since another release may declare a different type. `decode` accepts
-exactly what `encode` writes, for the declared type or a narrower one (an int is read as a float).
+the values that `encode` writes, for the declared type or a narrower one (an int as a float).
 Anything else raises SchemaError. The reader then uses the declared default and keeps the encoded
 value, which an older release can still read after a downgrade. Validators and choices are not
-checked again: an accepted value stays in force until somebody changes it.
+checked again: an accepted value stays in force until somebody changes it. `stored_values`
+explains what happens to rules and fields that this release does not know.
 
 A secret is stored with the type "secret", and contains an ordinary encoded value in encrypted form.
 A setting may become secret later, or stop being secret, so both forms can always be read.
@@ -44,12 +45,15 @@ from ..exceptions import SchemaError, noop
 from .masking import MASK, without_value
 from .strict_json import (
     ROLLOUT,
+    UnreadableValue,
     has_translation,
     parse_cases,
     parse_json,
     parse_typed,
     plain_value,
     require_json,
+    require_known_form,
+    require_known_rule,
     salt_in,
     typed_text,
 )
@@ -238,16 +242,12 @@ class Codec(Generic[T]):
         """Encrypt the encoded value if the setting is secret. Raises SchemaError without a key."""
         return schema.encryption.sealed(text) if self.secret else text
 
-    def _round_trip(
-        self, value: Any, cases: Sequence[tuple[str, Any]] = (), salt: str = ""
-    ) -> tuple[T, str]:
+    def _round_trip(self, value: Any) -> tuple[T, str]:
         """Return the value as every reader will decode it, and its unencrypted encoding."""
         raw = self.to_json(value)
-        raw_cases = [(condition, self.to_json(case_value)) for condition, case_value in cases]
-        require_json([raw, raw_cases])
-        text = typed_text(self.kind.stored, raw, raw_cases, salt)
-        decoded = self.decode_given(text) if cases else self._decode_plain(text)
-        return cast("T", decoded), text
+        require_json([raw])  # as deeply nested as in the encoded value
+        text = typed_text(self.kind.stored, raw)
+        return self._decode_plain(text), text
 
     def decode(self, text: str) -> T:
         """Decode an encoded value, ignoring conditions. Raises only SchemaError."""
@@ -264,10 +264,10 @@ class Codec(Generic[T]):
         """Decode an encoded value that is not switched off."""
         token = schema.encryption.token_of(text)
         if token is None and not self.secret:
-            return self.default if self._keeps_default(text) else self._load(*parse_typed(text))
+            return self.default if self._keeps_default(text) else self.load(*parse_typed(text))
         plain = text if token is None else schema.encryption.decrypt(token)
         try:
-            return self._load(*parse_typed(plain))
+            return self.load(*parse_typed(plain))
         except SchemaError:
             problem = noop("holds a secret that cannot be read as %(kind)s")
             # Drop the cause, because it may contain the secret.
@@ -286,15 +286,16 @@ class Codec(Generic[T]):
         if is_off(text):
             kept = inner_texts(text)[0]
             return self.default if kept is None else self.decode_given(kept)
+        require_known_form(text)
         if self.secret:  # a secret has no conditions
             return self.decode(text)
         if schema.encryption.token_of(text) is not None:
             raise SchemaError(noop("is encrypted, and the setting is not a secret; set it by hand"))
         stored, raw, cases = parse_cases(text)
-        value = self.default if self._keeps_default(text) else self._load(stored, raw)
+        value = self.default if self._keeps_default(text) else self.load(stored, raw)
         if not cases:
             return value
-        pairs = [(condition, self._load(stored, raw)) for condition, raw in cases]
+        pairs = [(str(condition), self.load(stored, raw)) for condition, raw in cases]
         return schema.Conditional(value, pairs, salt_in(text))
 
     def _keeps_default(self, text: str) -> bool:
@@ -332,7 +333,8 @@ class Codec(Generic[T]):
         is_encrypted = schema.encryption.token_of(text) is not None
         return schema.needs_reencryption(text) or is_encrypted != self.secret
 
-    def _load(self, stored: object, raw: Any) -> T:
+    def load(self, stored: object, raw: Any) -> T:
+        """Decode the JSON of one value that was stored as this type. Raises SchemaError."""
         load = self.kind.reads.get(stored) if isinstance(stored, str) else None
         if load is None:
             raise SchemaError(
@@ -356,6 +358,8 @@ class Codec(Generic[T]):
                 {"if": text, "value": self.to_json(case_value)} for text, case_value in value.cases
             ]
             return {"value": self.to_json(value.value), "when": when}
+        if isinstance(value, UnreadableValue):
+            return MASK if value.is_masked else value.raw
         return None if value is None else self._convert(self.kind.dump, plain_value(value))
 
     def from_json(self, raw: Any) -> T:
@@ -366,10 +370,14 @@ class Codec(Generic[T]):
         with self._masking_errors(raw):
             try:
                 require_json(raw)
-                value = self._load(stored, raw)
+                value = self.load(stored, raw)
             except SchemaError as error:
                 raise validation_error(error) from error
         return self.clean(value)
+
+    def to_stored_json(self, value: Any) -> Any:
+        """Like `to_json`, for the value of a rule. An unreadable one stays as it was stored."""
+        return value.raw if isinstance(value, UnreadableValue) else self.to_json(value)
 
     # -- people and programs
 
@@ -377,6 +385,8 @@ class Codec(Generic[T]):
         """Format a value as a string that `parse` accepts. A secret is not masked here."""
         if isinstance(value, schema.Conditional):
             return value.written(self.write)
+        if isinstance(value, UnreadableValue):
+            return json.dumps(self.to_json(value), ensure_ascii=False)
         if self.kind.stored == "json":
             return json.dumps(plain_value(value), ensure_ascii=False, cls=schema.kinds.Encoder)
         if isinstance(value, schema.files.StoredFile):
@@ -530,13 +540,24 @@ class Codec(Generic[T]):
         self._refuse_conditions_if_secret(conditional)
         try:
             conditions = schema.distinct_conditions(text for text, _value in conditional.cases)
-            values = [
-                self._clean(plain_value(case_value))[0] for _text, case_value in conditional.cases
-            ]
+            values = [self._clean_rule_value(*case) for case in conditional.cases]
             cases = list(zip(conditions, values, strict=True))
-            return self._round_trip(value, cases, conditional.salt)
+            raw_cases = [(text, self.to_stored_json(case_value)) for text, case_value in cases]
+            require_json([raw_cases])
+            text = typed_text(self.kind.stored, self.to_json(value), raw_cases, conditional.salt)
         except SchemaError as error:
             raise validation_error(error) from error
+        fields = conditional.unknown_fields
+        cleaned = schema.Conditional(value, cases, salt_in(text), unknown_fields=fields)
+        return cast("T", cleaned), text
+
+    def _clean_rule_value(self, condition: str, value: Any) -> Any:
+        if not isinstance(value, UnreadableValue):
+            require_known_rule(condition)
+            return self._clean(plain_value(value))[0]
+        if value.stored_type != self.kind.stored:  # under this type, it would mean something else
+            raise validation_error(value.problem)
+        return value
 
     @cached_property
     def _constant_field(self) -> forms.Field | None:

@@ -31,7 +31,8 @@ from .lists import in_quotes_if_needed
 from .masking import MASK, reveals_unknown
 from .resolution import own, setting_of
 from .setting import Setting
-from .strict_json import parse_cases, parse_json, plain_value
+from .stored_values import read_stored
+from .strict_json import UnreadableValue, parse_cases, parse_json, plain_value
 from .text import amount_and_unit, clock, date_and_time, empty_word, write
 from .wording import isolated, shorten
 
@@ -55,6 +56,8 @@ def display(setting: Setting, value: object) -> str:
         return empty_word()
     if setting.is_secret:
         return MASK
+    if isinstance(value, UnreadableValue):
+        return _("%s (cannot be read)") % shorten(setting.write(value), MAX_UNREADABLE)
     if setting.kind.stored == "json":
         return _display_json(setting, value)
     return setting_labels(setting).label_of(plain_value(value)) or plain_in_words(value)
@@ -163,8 +166,11 @@ def written_text(
         return MASK
     if setting is not None:
         with suppress(SchemaError):
-            value = setting.decode(text) if is_off(text) else setting.decode_given(text)
-            return write(setting, value)
+            if is_off(text):
+                return write(setting, setting.decode(text))
+            reading = read_stored(setting, text)
+            if not reading.problem:
+                return write(setting, reading.given)
     if not reveals_unknown():
         return MASK
     return shorten(_display_raw(inner), length) if length else _display_raw(inner)

@@ -22,7 +22,7 @@ from .declarations import declared, present_names
 from .declarative import Settings, attributes, registry
 from .masking import without_value
 from .setting import Setting
-from .strict_json import is_same_value
+from .strict_json import UnreadableValue, is_same_value
 
 logger = logging.getLogger("raft_config")
 
@@ -180,7 +180,8 @@ def _distinct_cases(values: Mapping[str, Any]) -> Iterator[dict[str, Any]]:
             continue
         by_repr = {repr(case_value): case_value for _text, case_value in value.cases}
         for case_value in by_repr.values():
-            yield {name: case_value}
+            if not isinstance(case_value, UnreadableValue):
+                yield {name: case_value}
 
 
 def _passes_checks(

@@ -12,11 +12,13 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
+from contextlib import suppress
 from dataclasses import astuple, dataclass, replace
 from typing import Final
 
+from ..exceptions import InvalidCommandError, UnknownCommandError
 from .commands import CancelSchedule, Command, decode_command
-from .state import REQUEST, Answer, Changes, Note, Record, Scheduled
+from .state import REQUEST, Answer, Changes, Note, Record, Scheduled, note_from
 from .string_enum import RequestStatus
 
 DECISIONS: Final = (RequestStatus.APPROVED, RequestStatus.DECLINED, RequestStatus.WITHDRAWN)
@@ -48,16 +50,18 @@ class ChangeRequest:
 
     @classmethod
     def from_text(cls, text: str) -> ChangeRequest:
-        """Parse the request that is stored in a history record."""
-        number, texts, command, deadline, note, status, answer = json.loads(text)
+        """Parse the request that is stored in a history record, perhaps by a later release."""
+        number, texts, command, deadline, note, status, answer, *_unknown = json.loads(text)
+        with suppress(ValueError):  # an unknown status stays a string, and counts as closed
+            status = RequestStatus(status)
         return cls(
             number=number,
             texts=texts,
             encoded_command=command,
             deadline=deadline,
-            note=Note(*note),
-            status=RequestStatus(status),
-            answer=Note(*answer) if answer else None,
+            note=note_from(note),
+            status=status,
+            answer=note_from(answer) if answer else None,
         )
 
     @property
@@ -65,12 +69,28 @@ class ChangeRequest:
         """The command that an approval applies.
 
         For a cancellation, `texts` is only for display: the values that are scheduled, or that
-        would become permanent.
+        would become permanent. If the request is not `is_readable`, this has only its values.
         """
+        return self.command_to_apply() if self.is_readable else self._with_values(Command(""))
+
+    @property
+    def is_readable(self) -> bool:
+        """False if a later release has made it. This one can show it, but not approve it."""
+        try:
+            command = decode_command(self.encoded_command.encode())
+        except (InvalidCommandError, UnknownCommandError):
+            return False
+        return isinstance(command, Command | CancelSchedule)
+
+    def command_to_apply(self) -> Command | CancelSchedule:
+        """Internal: like `command`, but raises unless the request `is_readable`."""
         command = decode_command(self.encoded_command.encode())
         if isinstance(command, CancelSchedule):
             return command
         assert isinstance(command, Command)  # noqa: S101 - `check_command` lets no other in
+        return self._with_values(command)
+
+    def _with_values(self, command: Command) -> Command:
         values = {name: text for name, text in self.texts.items() if text is not None}
         reset = tuple(sorted(self.texts.keys() - values))
         return replace(command, values={**command.values, **values}, reset=reset)

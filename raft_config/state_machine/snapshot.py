@@ -21,7 +21,7 @@ from typing import Any, Final, NamedTuple
 
 from ..exceptions import InvalidCommandError, UnknownCommandError
 from .json_stream import JsonReader, stream_array, stream_base64, stream_object
-from .state import Answer, Note, Plan, Record, Scheduled, State
+from .state import Answer, Note, Plan, Record, Scheduled, State, note_from
 from .values import Value
 
 SETTINGS_FORMAT = 1
@@ -271,8 +271,9 @@ def dump_scheduled(scheduled: Scheduled) -> list[Any]:
 
 
 def load_scheduled(items: list[Any]) -> Scheduled:
-    schedule_id, apply_at, values, note, expires_at, end_of, *interrupts = items
-    return Scheduled(schedule_id, apply_at, values, Note(*note), expires_at, end_of, *interrupts)
+    schedule_id, apply_at, values, note, expires_at, end_of, *rest = items
+    interrupts = rest[0] if rest else {}  # a later release may add further items
+    return Scheduled(schedule_id, apply_at, values, note_from(note), expires_at, end_of, interrupts)
 
 
 def _load_records(

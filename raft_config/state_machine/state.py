@@ -9,10 +9,10 @@ outlive the log and are the same on every node.
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import pairwise
-from typing import TypeVar
+from typing import Any, TypeVar
 
 from .._deprecation import warn_renamed
 from .switching import inner_texts, is_off, kept_text
@@ -72,6 +72,12 @@ class Note:
     node: str = ""
     """The node that received the change."""
     comment: str = ""
+
+
+def note_from(items: Sequence[Any]) -> Note:
+    """The note that is stored as this list. Items that a later release has added are ignored."""
+    changed_at, user, origin, node, comment, *_unknown = items
+    return Note(changed_at, user, origin, node, comment)
 
 
 NO_NOTE = Note()

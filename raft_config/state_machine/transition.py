@@ -322,7 +322,7 @@ def _close(state: State, command: CloseRequest, index: int) -> Changes:
     if conflicts := _conflicts(state, command.expected):
         return Changes(Answer(index, conflicts))
     note = replace(request.note, changed_at=now, comment=command.comment)
-    requested = replace(request.command, note=note)
+    requested = replace(request.command_to_apply(), note=note)
     if (
         isinstance(requested, Command)
         and requested.apply_at is not None

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass
 
 from .switching import is_off
@@ -43,5 +44,13 @@ def is_internal(name: str) -> bool:
 
 
 def has_conditions(text: object) -> bool:
-    """Whether an encoded value has conditions or is switched off. Only its first key is checked."""
-    return is_off(text) or (isinstance(text, str) and text.startswith(('{"if":', SALTED)))
+    """Whether an encoded value has conditions or is switched off. It is not parsed."""
+    if not isinstance(text, str) or text.startswith('{"type":'):
+        return False
+    # Keys are sorted, so a field of a later release may come before the conditions.
+    return is_off(text) or text.startswith(('{"if":', SALTED)) or ',"if":[' in text
+
+
+def has_more_than_value(text: str) -> bool:
+    """Whether an encoded value has something that a save may have to keep, such as conditions."""
+    return re.match(r'\{"type":"[^"]*","value":', text) is None

@@ -35,7 +35,7 @@ LEASE_SECONDS: Final = 10.0
 CHUNKS_AT_ONCE: Final = 8
 
 _CHUNKS: Final = Table(OutgoingChunk, "offset", "data")
-_DECODER: Final = Decoder()
+_DECODER: Final = Decoder(ignores_unknown=True)
 
 
 class SendingLog(DatabaseLog):

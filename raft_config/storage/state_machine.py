@@ -45,10 +45,11 @@ from ..state_machine import (
     State,
     Value,
     apply,
-    has_conditions,
+    is_internal,
     load_snapshot,
 )
 from ..state_machine.snapshot import read_snapshot
+from ..state_machine.values import has_more_than_value
 from . import archive
 from .command_validation import check_command
 from .machines import file_contents, skips
@@ -397,7 +398,9 @@ class DatabaseMachine:
     def _store(self, state: State, records: Iterable[Record]) -> None:
         """Store this part of the state; its scheduled changes and records must be new."""
         values = [(name, value.text, value.index) for name, value in state.values.items()]
-        self.has_stored_conditions |= any(has_conditions(text) for _name, text, _index in values)
+        self.has_stored_conditions |= any(
+            has_more_than_value(text) and not is_internal(name) for name, text, _index in values
+        )
         VALUES.upsert(self.alias, values)
         SCHEDULE.insert(self.alias, [*map(scheduled_row, state.scheduled.values())])
         CHANGES.insert(self.alias, [*map(record_row, records)])

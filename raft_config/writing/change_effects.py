@@ -45,6 +45,7 @@ from .rule_warnings import (
     order_warnings,
     redundancy_warnings,
     rules_matter,
+    unreadable_rule_warnings,
     who_keeps_new_value,
 )
 from .trial import Present, Trial, run_trial
@@ -311,6 +312,8 @@ class _Change:
             return
         for text in redundancy_warnings(self.name, self.after.conditional, self.wording):
             yield Consequence(ConsequenceKind.REDUNDANT_RULE, self.name, text)
+        for text in unreadable_rule_warnings(self.replaced, self.after, self.wording):
+            yield Consequence(ConsequenceKind.DOUBTFUL_CONDITION, self.name, text)
         if self._drops_unreadable_rules:
             text = _(
                 "The stored value of %(name)s cannot be read, so the new one does not keep its "
@@ -333,7 +336,7 @@ class _Change:
     def _drops_unreadable_rules(self) -> bool:
         had_rules = has_conditions(self.before.value_text or "")
         is_plain_value = self.name in self.command.values and not self.after.conditional
-        return had_rules and is_plain_value and self.before.problem is not None
+        return had_rules and is_plain_value and bool(self.before.problem) and not self.before.cases
 
     def _added_conditions(self) -> list[Condition]:
         earlier = {text for text, _value in self.before.cases}

@@ -19,16 +19,26 @@ from ..exceptions import InvalidCommandError, noop
 from ..history.states import current_states
 from ..live.attribute_checks import check_attributes, has_new_forms
 from ..live.cache import latest, may_have_conditions
-from ..live.setting_state import setting_state_of, state_in
+from ..live.setting_state import SettingState, setting_state_of, state_in
 from ..live.value_set import Loaded
 from ..node.node import get_node
 from ..node.upkeep import scheduled_under_former_names
-from ..schema import Conditional, SchemaError, Setting, clean_together, declared, stored_name_of
+from ..schema import (
+    Conditional,
+    SchemaError,
+    Setting,
+    clean_together,
+    declared,
+    stored_name_of,
+)
 from ..schema.conditions import Clause
 from ..schema.resolution import clean_each, declared_salt
 from ..schema.size import TOO_LARGE
+from ..schema.stored_values import with_unknown_fields
+from ..schema.strict_json import with_fields
 from ..state_machine import REWRITE_VERSION, Note, Origin, Rewrite
 from ..storage.rows import whole_schedule
+from .unknown_parts import require_known_rules
 
 COMPARISONS_VERSION = 5
 """The first protocol version that supports all comparison operators."""
@@ -96,14 +106,14 @@ def involves_conditions(values: Mapping[str, Any], reset: Sequence[str]) -> bool
     return has_new_conditions or may_have_conditions([*values, *reset], get_node().storage.recent)
 
 
-def _kept_conditions(loaded: Loaded, name: str, starts_at: float | None) -> Conditional | None:
-    """The conditions that a setting keeps when it gets a plain value.
+def _state_to_keep(loaded: Loaded, name: str, starts_at: float | None) -> SettingState:
+    """The state whose conditions a setting keeps when it gets a plain value.
 
     A scheduled change does not keep the conditions of a roll-out, which may be taken back before
     the change is due. Nor does it keep those of a temporary value that will have ended by then.
     """
-    if starts_at is None or name not in declared():
-        return loaded.conditions_of(name)
+    if starts_at is None:
+        return setting_state_of(name, loaded.stored)
     state = current_states([name], loaded.stored)[name]
     at_start = state.lasting
     for temporary, end in state.running:
@@ -111,8 +121,8 @@ def _kept_conditions(loaded: Loaded, name: str, starts_at: float | None) -> Cond
             at_start = temporary
             break
     if at_start.conditional and state.lasting.rollout:
-        return state_in(name, state.lasting.rollout.before).conditional
-    return at_start.conditional
+        return state_in(name, state.lasting.rollout.before)
+    return at_start
 
 
 def with_conditions(
@@ -122,18 +132,27 @@ def with_conditions(
 
     A plain value replaces only the value for everybody else; the values for particular visitors are
     kept. Shares keep their salt, so the same visitors stay in them. Raises ValidationError for a
-    condition on an unknown attribute.
+    condition on an unknown attribute, and InvalidCommandError as `require_known_rules`.
     """
     check_attributes(values)
     loaded = latest()
     complete = dict(values)
     kept_indexes = {}
     for name, value in values.items():
-        conditions = _kept_conditions(loaded, name, starts_at)
-        if conditions and not isinstance(value, Conditional):
-            complete[name] = replace(conditions, value=value)
+        if name not in declared():
+            continue
+        state = _state_to_keep(loaded, name, starts_at)
+        stored = state.whole
+        removes_rules = isinstance(value, Conditional) and not value.cases
+        if not removes_rules:
+            require_known_rules(state)
+        if isinstance(value, Conditional):
+            if value.unknown_fields is None:
+                complete[name] = with_unknown_fields(value, stored)
+        elif stored.cases or stored.unknown_fields:
+            complete[name] = replace(stored, value=value)
             kept_indexes[name] = loaded.index_of(name)
-        if isinstance(complete[name], Conditional) and name in declared():
+        if isinstance(complete[name], Conditional):
             salt = _salt(name, complete[name], loaded)
             complete[name] = replace(complete[name], salt=salt)
     return complete, kept_indexes
@@ -213,7 +232,11 @@ def encoded(
     clean_values = {name: value for name, (value, _text) in cleaned.items()}
     _require_same_meaning(clean_values)
     check_together(clean_values, reset, switch or {})
-    return {name: _sealed(name, settings[name], text) for name, (_value, text) in cleaned.items()}
+    texts = {name: _sealed(name, settings[name], text) for name, (_value, text) in cleaned.items()}
+    for name, value in values.items():
+        if isinstance(value, Conditional):
+            texts[name] = with_fields(texts[name], value.unknown_fields)
+    return texts
 
 
 def check_together(
@@ -239,7 +262,9 @@ def _rolled_out() -> dict[str, Any]:
     final_values = {}
     for name in loaded.conditional:
         if rollout := setting_state_of(name, loaded.stored).rollout:
-            final_values[name] = state_in(name, rollout.value).value
+            final = state_in(name, rollout.value)
+            if not final.problem:
+                final_values[name] = final.value
     return final_values
 
 

@@ -37,5 +37,5 @@ def text_to_show(name: str, value: Any) -> str:
             number = numbers.setdefault(repr(case_value), len(numbers))
             masked.append((condition, number))
         return typed_text(ENCRYPTED, MASK, masked)
-    raw_cases = [(condition, setting.to_json(case_value)) for condition, case_value in cases]
+    raw_cases = [(condition, setting.to_stored_json(case_value)) for condition, case_value in cases]
     return typed_text(setting.kind.stored, setting.to_json(for_everybody(value)), raw_cases)

@@ -13,7 +13,7 @@ from typing import Any, Final
 from django.db.models import Q, QuerySet
 
 from ..conf import get_config
-from ..exceptions import InvalidCommandError, noop
+from ..exceptions import InvalidCommandError, SchemaError, noop
 from ..models import Change, FileContent, PlanRecord, ScheduledChange, StoredValue
 from ..schema import declared
 from ..schema.files import forget_content, load_file, uploaded_content
@@ -86,7 +86,10 @@ def with_contents(text: str) -> str:
 
 def _is_file(text: str) -> bool:
     # The first test is fast, and nearly always enough.
-    return '"type":"file"' in text and parse_typed(text)[0] == "file"
+    try:
+        return '"type":"file"' in text and parse_typed(text)[0] == "file"
+    except SchemaError:  # written by a later release
+        return False
 
 
 def _part_command(digest: str, offset: int, data: bytes) -> MachineCommand:

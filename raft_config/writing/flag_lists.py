@@ -18,6 +18,7 @@ from ..schema import Conditional
 from ..schema.conditions import Clause, Condition
 from ..schema.conditions.comparisons import text_of
 from ..schema.conditions.conditional import EXACT, SHARE, WAFFLE_COOKIE
+from ..schema.strict_json import reworded
 from .command_builder import known_setting
 from .delivery import read_latest
 from .plan import ChangePlan
@@ -219,7 +220,7 @@ def _remove_from_lists(
         if kept == clause.operands:
             cases.append((text, value))
         elif kept:
-            cases.append((str(replace(clause, operands=kept)), value))
+            cases.append((reworded(text, str(replace(clause, operands=kept))), value))
     return replace(current, when=cases)
 
 
@@ -236,7 +237,8 @@ def _add_to_lists(current: Conditional, attribute: str, values: Sequence[Any]) -
     if lists:
         position = min(lists)
         clause = Clause(attribute, "is one of", (*lists[position].operands, *new.values()))
-        cases[position] = (str(clause), True)
+        text, _value = cases[position]
+        cases[position] = (reworded(text, str(clause)), True)
     else:
         # Insert the rule after the editors' own exceptions, but before the first rule that picks
         # visitors at random.

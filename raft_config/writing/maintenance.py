@@ -19,7 +19,7 @@ from ..schema import SchemaError, declared, present_names
 from ..schema.encryption import STORED as ENCRYPTED
 from ..schema.encryption import decrypt, needs_reencryption, sealed, token_of
 from ..schema.resolution import setting_of
-from ..schema.strict_json import parse_typed, typed_text
+from ..schema.strict_json import parse_typed, typed_text, unknown_fields_in, with_fields
 from ..state_machine import (
     Answer,
     ChangeRequest,
@@ -113,7 +113,8 @@ def _reencrypted(name: str, text: str) -> str:
         return text
     # Conditions are dropped, because a secret cannot have any.
     plain = typed_text(*parse_typed(text)) if token is None else decrypt(token)
-    return setting.seal(plain) if setting else sealed(plain)
+    new_text = setting.seal(plain) if setting else sealed(plain)
+    return with_fields(new_text, unknown_fields_in(text))
 
 
 def history_with_older_keys() -> list[str]:

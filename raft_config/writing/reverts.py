@@ -31,6 +31,7 @@ from .differences import text_to_show
 from .earlier_state import StateBeforeEntry
 from .plan import ChangePlan, Encoded, Unreadable, plan_fields
 from .trial import Present
+from .unknown_parts import value_to_set_again
 
 
 @dataclass(frozen=True)
@@ -210,7 +211,7 @@ def _plan_old_values(
             resets.append(name)
             continue
         try:
-            values[name] = loaded.without_conditions(name, settings[name].decode_given(texts[name]))
+            values[name] = loaded.without_conditions(name, value_to_set_again(old, current))
         except SchemaError as error:
             unreadable[name] = Unreadable(texts[name], error)
             continue

@@ -27,6 +27,7 @@ from ..schema.conditions.checks import is_within
 from ..state_machine import Command, encode_command
 from .command_builder import encoded
 from .plan import ChangePlan
+from .unknown_parts import unreadable_rules_error
 
 Case = tuple[str, Any]
 """A rule: its condition and its value."""
@@ -89,13 +90,15 @@ class RolloutRules:
     def plan(self, other: Sequence[Case], absorbed: Sequence[Case]) -> ChangePlan:
         """The plan that replaces these two parts. Raises InvalidCommandError, ValidationError."""
         name = self.state.name
+        if self.state.has_unreadable_rollout:
+            raise unreadable_rules_error(name)
         if not self._keeps_visitors(other):
             problem = noop("This edit would change who is in the roll-out of %(name)s.")
             raise InvalidCommandError(problem, name=name)
         edited = replace(self.state.given, when=_followed_by(other, self.own))
         reachable = [(text, value) for text, value in absorbed if _is_reachable(text, other)]
-        old_value = state_in(name, self.rollout.before).value
-        restored = Conditional(old_value, [*other, *reachable], edited.salt)
+        old = state_in(name, self.rollout.before).whole
+        restored = replace(old, when=[*other, *reachable], salt=edited.salt)
         rollout = replace(self.rollout, before=encoded({name: restored})[name])
         check_steps(name, rollout, edited, self.new_value)
         expected = {name: self.state.index}

@@ -20,6 +20,8 @@ from ..schema.conditions.conditional import Condition
 from ..schema.conditions.localized import audience, joined
 from ..schema.conditions.named_users import overridden_rules
 from ..schema.conditions.redundancy import redundant_rules
+from ..schema.stored_values import rule_problems
+from ..schema.strict_json import UnreadableValue
 
 MAX_WARNINGS: Final = 5
 MAX_QUOTED: Final = 60
@@ -86,7 +88,8 @@ def item_warnings(state: SettingState, wording: Wording) -> list[str]:
     lists = [state.value, *(value for _condition, value in state.cases)]
     mismatched: list[Any] = []
     for items in lists:
-        mismatched += setting.items.mistyped_items(items or ())
+        if not isinstance(items, UnreadableValue):
+            mismatched += setting.items.mistyped_items(items or ())
     if not mismatched:
         return []
     text = _("%(name)s: the default has items of type %(kind)s, but these are not: %(items)s.")
@@ -96,6 +99,23 @@ def item_warnings(state: SettingState, wording: Wording) -> list[str]:
         "items": wording.value(setting, mismatched),
     }
     return [text % facts]
+
+
+def unreadable_rule_warnings(
+    before: SettingState, after: SettingState, wording: Wording
+) -> list[str]:
+    """Name each rule that this release cannot read, whether the change keeps it or removes it."""
+    name = wording.name(after.name)
+    warnings = [f"{name}: {problem}" for problem in rule_problems(after.given)]
+    remaining = {condition for condition, _value in after.cases}
+    for condition, _value in before.unreadable_rules:
+        if condition not in remaining:
+            text = _(
+                "%(name)s loses the rule “%(condition)s”, which another release may be able to "
+                "read."
+            )
+            warnings.append(text % {"name": name, "condition": shorten(condition, MAX_QUOTED)})
+    return warnings[:MAX_WARNINGS]
 
 
 def who_keeps_new_value(rollout: Rollout, state: SettingState) -> str:

@@ -27,6 +27,7 @@ from ..live.setting_state import SettingState, state_in
 from ..live.tracebacks import hides_secrets
 from ..live.value_set import Loaded
 from ..schema import Conditional, declared
+from ..schema.stored_values import with_unknown_fields
 from ..state_machine import (
     NOT_PENDING,
     ROLLOUTS,
@@ -37,6 +38,7 @@ from ..state_machine import (
     Origin,
     Scheduled,
     is_end,
+    is_internal,
 )
 from . import delivery
 from .change_effects import effects_of_cancelling
@@ -49,6 +51,7 @@ from .outcomes import Writable
 from .plan import ChangePlan, Encoded, plan_fields
 from .stored_change import StoredChange
 from .trial import Present
+from .unknown_parts import require_known_rules
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -218,6 +221,12 @@ def plan_edit(
     if not is_running and ROLLOUTS in row.values:  # the new plan would lose its steps
         problem = noop("A scheduled roll-out cannot be edited. Cancel it, and schedule it again.")
         raise InvalidCommandError(problem)
+    if any(map(is_internal, row.values.keys() - {ROLLOUTS})):
+        problem = noop(
+            "A later release has scheduled this change, so it cannot be edited here. Cancel it, "
+            "and schedule it again."
+        )
+        raise InvalidCommandError(problem)
 
     plan = plan_from_states(planned_states(row), start, end, values, reset)
     is_interrupted = is_running and _is_interrupted(row)
@@ -308,11 +317,14 @@ def _kept_value(state: SettingState) -> Any:
 
 def _edited(state: SettingState | None, value: Any) -> Any:
     """Give a plain value the conditions of the scheduled value, not the setting's current ones."""
-    if state is None or isinstance(value, Conditional) or changeable_setting(state.name).secret:
+    if state is None:
         return value
-    if state.conditional:
-        return replace(state.conditional, value=value)
-    return Conditional(value)
+    if isinstance(value, Conditional):
+        return with_unknown_fields(value, state.whole)
+    if changeable_setting(state.name).secret and not state.whole.unknown_fields:
+        return value
+    require_known_rules(state)
+    return replace(state.whole, value=value)
 
 
 def plan_from_texts(texts: Mapping[str, str | None]) -> ChangePlan:

@@ -27,6 +27,8 @@ def outdated_among(requests: Sequence[ChangeRequest]) -> dict[int, str]:
         scheduled_ids = {row.schedule_id for row in history.scheduled()}
 
     def reason(request: ChangeRequest) -> str:
+        if not request.is_readable:
+            return _("It was made by a later release, and only that can approve it.")
         for name in request.names:
             if name not in declared():
                 return _("%s is not declared on this node.") % name

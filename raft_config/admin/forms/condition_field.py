@@ -16,7 +16,7 @@ from ...schema import SchemaError
 from ...schema.codec import validation_error
 from ...schema.conditions import Clause, Condition, parse_condition
 from ...schema.conditions.comparisons import ORDERS
-from ...schema.strict_json import parse_json
+from ...schema.strict_json import StoredCondition, parse_json, reworded
 from ...schema.text import parse_decimal
 
 IF: Final = "if-"
@@ -52,6 +52,8 @@ class ConditionField(forms.CharField):
 
     def to_python(self, value: Any) -> str:
         text = super().to_python(value) or ""
+        if isinstance(self.initial, StoredCondition) and text == self.initial:
+            return self.initial
         if text != self.initial:
             text = _with_commas(text)
         if clauses := _clauses_from_json(text):
@@ -59,7 +61,7 @@ class ConditionField(forms.CharField):
                 raise forms.ValidationError(_("Finish this condition, or remove it."))
             text = str(Condition(tuple(map(_with_decimal_points, clauses))))
         try:
-            return str(parse_condition(text)) if text else ""
+            return reworded(self.initial, str(parse_condition(text))) if text else ""
         except SchemaError as error:
             raise validation_error(error) from error
 
@@ -136,7 +138,7 @@ def _clauses_as_json(text: str) -> str:
         clauses = _clauses_from_json(text)
         is_from_builder = bool(clauses)
         if not is_from_builder and text.strip():
-            clauses = parse_condition(text).clauses
+            clauses = parse_condition(str(text)).clauses
     except SchemaError:
         return "null"
     operands = [operand for clause in clauses for operand in clause.operands]

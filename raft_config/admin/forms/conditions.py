@@ -10,17 +10,19 @@ from django import forms
 from django.http import QueryDict
 from django.utils.translation import gettext as _
 
-from ...live.setting_state import state_in
+from ...live.setting_state import setting_state_of, state_in
 from ...schema import Conditional, Setting
 from ...schema.conditions import parse_condition
 from ...schema.conditions.named_users import names_users
+from ...schema.stored_values import has_unknown_fields, is_readable_rule
+from ...schema.strict_json import UnreadableValue
 from ...state_machine import Value
 from ...writing.rollout_rules import RolloutRules
 from .condition_field import BLANK, IF, ConditionField, row_numbers, typed_condition
 from .inputs import field_of, is_untouched
 from .settings import RESET, VALUE, SettingsForm
 from .shown import Shown
-from .unreadable import UnreadableValue, decode_each
+from .unreadable import decode_each
 
 THEN: Final = "then-"
 HAS_RULES: Final = "rules"
@@ -120,6 +122,16 @@ class ConditionsForm(SettingsForm):
             return decode_each(self.setting, shown.text)
         return state.conditional or Conditional(state.value)
 
+    @property
+    def _shows_stored_value(self) -> bool:
+        """Whether the hidden field has the value that is stored.
+
+        The parts that this release cannot read are saved without validation. So they must not come
+        from a hidden field that is out of date, or forged.
+        """
+        shown = self.conflicting.get(self.name, self.seen[self.name])
+        return shown.text == setting_state_of(self.name, self.stored).value_text
+
     def _repairs(self, name: str) -> bool:
         """Whether saving replaces an unreadable value. Then even untouched inputs are saved."""
         is_reset = bool(self.posted.get(RESET + name))
@@ -129,6 +141,10 @@ class ConditionsForm(SettingsForm):
         return not self._repairs(name) and super()._is_submitted_as_shown(name, shown)
 
     def _would_lose_rules(self, name: str) -> bool:
+        stored = setting_state_of(name, self.stored)
+        hides_rules = stored.problem and stored.cases and not self.before.cases  # see `may_show`
+        if hides_rules and self.changes_rules:
+            return True
         return not self.has_rules and super()._would_lose_rules(name)
 
     @property
@@ -172,7 +188,15 @@ class ConditionsForm(SettingsForm):
             self.cases = self._cases(kept)
             before = [(str(parse_condition(text)), value) for text, value in self.before.cases]
             self.changes_rules = repairs or self.cases is None or self._differ(self.cases, before)
+            if self.changes_rules and not self._shows_stored_value:
+                self._refuse_unreadable_rules()
         return super().clean()
+
+    def _refuse_unreadable_rules(self) -> None:
+        for condition, value in self.cases or ():
+            if has_unknown_fields(condition) or not is_readable_rule(condition, value):
+                self.add_error(None, _("The rules have changed meanwhile. Reload this page."))
+                return
 
     def _cases(self, kept: Mapping[str, Any]) -> list[tuple[str, Any]] | None:
         cleaned_data = self.cleaned_data

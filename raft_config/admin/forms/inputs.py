@@ -20,6 +20,7 @@ from ...schema import Setting
 from ...schema.constance import StringSetting
 from ...schema.fields import add_missing_choices
 from ...schema.kinds import BUILTIN
+from ...schema.strict_json import UnreadableValue
 from ...schema.text import read_duration
 from .datetime_field import LocalDateTimeField
 from .media import is_editor, stand_in
@@ -29,7 +30,7 @@ from .own_widgets import (
     is_submitted_unchanged,
     read_by_setting_name,
 )
-from .unreadable import UnreadableValue, with_unreadable_value
+from .unreadable import with_unreadable_value
 from .wrapped_fields import DurationField, JSONTextField, StringField
 
 _DAY: Final = r"\d{4}-\d\d-\d\d"

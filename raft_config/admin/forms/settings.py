@@ -126,7 +126,8 @@ class SettingsForm(WhenForm):
     def _would_lose_rules(self, name: str) -> bool:
         """Whether saving a new value would drop existing rules, because they are unreadable."""
         text = self.seen[name].text
-        return text is not None and has_conditions(text) and bool(state_in(name, text).problem)
+        state = state_in(name, text)
+        return has_conditions(text) and bool(state.problem) and not state.cases
 
     def ask_for_choices(self) -> None:
         """Drop the errors about missing choices: the user has not been asked for them yet."""

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import json
 from contextlib import suppress
-from dataclasses import dataclass
 from typing import Any
 
 from django import forms
@@ -20,15 +19,8 @@ from ...schema.formatting import plain_in_words
 from ...schema.kinds import BUILTIN, ITEM_KINDS, Encoder, loaded_items
 from ...schema.lists import in_quotes_if_needed
 from ...schema.masking import reveals_unknown
-from ...schema.strict_json import parse_cases, typed_text
+from ...schema.strict_json import UnreadableValue, parse_cases
 from .wrapped_fields import JSONTextField
-
-
-@dataclass(frozen=True, slots=True)
-class UnreadableValue:
-    """A placeholder for a value in a form. `stored` is the value, with its original type."""
-
-    stored: Any
 
 
 def may_show(setting: Setting[Any], text: str) -> bool:
@@ -58,20 +50,25 @@ def decode_each(setting: Setting[Any], text: str) -> Conditional:
 
 
 def _decode(setting: Setting[Any], stored_type: Any, raw: Any) -> Any:
-    with suppress(SchemaError):
-        return setting.decode(typed_text(stored_type, raw))
+    try:
+        return setting.load(stored_type, raw)
+    except SchemaError as error:
+        return UnreadableValue(stored_type, raw, error)
+
+
+def _with_stored_type(value: UnreadableValue) -> Any:
     with suppress(ArithmeticError, SchemaError, TypeError, ValueError):
-        if stored_type in ITEM_KINDS:
-            return UnreadableValue(BUILTIN[stored_type].reads[stored_type](raw))
-        return UnreadableValue(loaded_items(raw))
-    return UnreadableValue(raw)
+        if value.stored_type in ITEM_KINDS:
+            return BUILTIN[value.stored_type].reads[value.stored_type](value.raw)
+        return loaded_items(value.raw)
+    return value.raw
 
 
 def with_unreadable_value(
     field: forms.Field, setting: Setting[Any], value: UnreadableValue
 ) -> forms.Field:
     """Return the field with `value` as its initial value, or a text field if it cannot hold it."""
-    stored = value.stored
+    stored = _with_stored_type(value)
     if isinstance(field, JSONTextField):
         field.show(_as_lines(stored) if field.takes_lines else _as_json(stored))
     elif isinstance(field, forms.MultipleChoiceField):

@@ -139,8 +139,10 @@ class SettingDetails:
 
     @property
     def problem(self) -> str:
-        """Why the stored value cannot be read, in which case the default applies; or ""."""
-        return latest().problem_of(self.name) if self.state.text else ""
+        """Which parts of the stored value cannot be read, and what applies instead; or ""."""
+        if not self.state.text:
+            return ""
+        return f"{latest().problem_of(self.name)} {self.state.rollout_problem}".strip()
 
     @property
     def reason(self) -> str:

@@ -22,7 +22,9 @@ from ... import __version__, history
 from ...conf.translation import localized_message
 from ...core.state import PROTOCOL_VERSION
 from ...exceptions import ConfigurationError, PeerRejectedError, RaftConfigError
+from ...history.states import current_states
 from ...live.cache import latest
+from ...live.setting_state import SettingState
 from ...node.etcd.node import EtcdNode
 from ...node.etcd.status import describe_endpoints
 from ...node.node import Node
@@ -30,6 +32,7 @@ from ...node.runtime import CANNOT_TAKE_PART
 from ...process.time_limits import OverdueError
 from ...schema import Conditional, DecryptionError, SchemaError, Setting
 from ...schema.encryption import key_ids
+from ...schema.stored_values import rule_problems
 from ...storage.former_database import left_behind
 from ...storage.summary import NodeSummary
 from ...storage.vendors import WriteFault
@@ -171,12 +174,29 @@ def _check_values(node: Node, declarations: DeclarationComparison) -> Iterator[F
             remedy = declarations.remedy_for_unreadable(name)
             problem = localized_message(error)
             yield findings.UNREADABLE_VALUE(name, remedy=remedy, name=name, problem=problem)
+    for name, state in current_states(loaded.declared, loaded.stored).items():
+        yield from _check_rules(name, state)
     with_rules = {}
     for name in loaded.declared:
         if rules := loaded.conditions_of(name):
             with_rules[name] = rules
     yield from _check_names(node, with_rules)
     yield from _check_scheduled_values(loaded.declared, declarations)
+
+
+def _check_rules(name: str, state: SettingState) -> Iterator[Finding]:
+    """Report the rules and roll-outs that this release cannot read, now or when they are due."""
+    returning = [end.returns for _temporary, end in state.running]
+    scheduled = [change.sets for change in state.planned]
+    sentences = []
+    for value in (state, *returning, *scheduled):
+        if value.problem:  # it has a finding of its own
+            continue
+        sentences += rule_problems(value.given)
+        if value.rollout_problem:
+            sentences.append(value.rollout_problem)
+    if sentences:
+        yield findings.UNREADABLE_RULES(name, name=name, problem=" ".join(dict.fromkeys(sentences)))
 
 
 def _check_names(node: Node, with_rules: Mapping[str, Conditional]) -> Iterator[Finding]:

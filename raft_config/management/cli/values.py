@@ -125,8 +125,8 @@ def _setting_data(name: str, loaded: Loaded) -> dict[str, Any]:
     data["type"] = setting.kind_name
     data["group"] = setting.group
     data["source"] = config.source(name)
-    if name in loaded.unreadable:
-        data["problem"] = loaded.problem_of(name)
+    if problem := loaded.problem_of(name):
+        data["problem"] = problem
     data["index"] = loaded.index_of(name)
     return data
 

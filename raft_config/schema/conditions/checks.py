@@ -13,6 +13,7 @@ from operator import ge, gt, le, lt
 from typing import Final
 
 from ...exceptions import SchemaError, noop
+from ..strict_json import StoredCondition, reworded
 from .comparisons import ORDERS, TEXTS, holds_in_any_reading, is_limit
 from .conditional import ALL, NEGATED, QUOTED, SHARE, Clause, Condition, parse_condition
 
@@ -49,9 +50,19 @@ OPPOSITES: Final = {
 def distinct_conditions(texts: Iterable[str]) -> list[str]:
     """Return the conditions in their stored form.
 
-    Raises SchemaError if one is invalid or unreachable.
+    Raises SchemaError if one is invalid or unreachable. A stored condition that this release cannot
+    read is returned as it is.
     """
+    texts = list(texts)
     conditions = _parse_all(texts)
+    _check_all([condition for condition in conditions if condition.is_readable])
+    return [
+        reworded(text, str(condition)) if condition.is_readable else text
+        for text, condition in zip(texts, conditions, strict=True)
+    ]
+
+
+def _check_all(conditions: Sequence[Condition]) -> None:
     # In a long list, each condition names a user, a site or a country, and can only shadow a
     # condition that names the same one. So index each condition by its rarest operand, or by None
     # if it has no such operand.
@@ -72,7 +83,6 @@ def distinct_conditions(texts: Iterable[str]) -> list[str]:
         rarest = min(operand_sets, key=frequency, default=None)
         for name in rarest or [None]:
             positions[name].append(position)
-    return [str(condition) for condition in conditions]
 
 
 def _parse_all(texts: Iterable[str]) -> list[Condition]:
@@ -80,7 +90,7 @@ def _parse_all(texts: Iterable[str]) -> list[Condition]:
     parts = 0
     for text in texts:
         outside_quotes = re.sub(rf"(?<!\\)(?:{QUOTED})", "_", text)
-        if _OR.search(outside_quotes):
+        if _OR.search(outside_quotes) and not isinstance(text, StoredCondition):
             raise SchemaError(
                 noop(
                     "has the condition “%(text)s”. For “or”, write two conditions, or one like "

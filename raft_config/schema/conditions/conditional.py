@@ -33,12 +33,13 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 from decimal import Decimal
 from functools import cached_property, lru_cache
-from typing import TYPE_CHECKING, Any, Final, Protocol, cast
+from typing import TYPE_CHECKING, Any, ClassVar, Final, Protocol, cast
 
 from django.utils.translation import gettext as _
 
 from ...conf.problem_log import OngoingProblems
 from ...exceptions import SchemaError, noop
+from ..strict_json import StoredCondition, UnreadableValue
 from .comparisons import ORDERS, TEXTS, has_tag, has_value, is_in_order, is_time, is_true, text_of
 
 if TYPE_CHECKING:
@@ -240,6 +241,7 @@ class Condition:
     """Clauses that all have to hold."""
 
     clauses: tuple[Clause, ...]
+    is_readable: ClassVar[bool] = True
 
     def __str__(self) -> str:
         return " and ".join(map(str, self.clauses))
@@ -310,11 +312,28 @@ class Condition:
         return int.from_bytes(digest[:8], "big") / 2**64 * ALL
 
 
+class UnreadableCondition(Condition):
+    """A stored condition that never holds here. Its only clause has the whole text, for display."""
+
+    is_readable = False
+
+    @cached_property
+    def attributes(self) -> frozenset[str]:
+        return frozenset()
+
+    def is_meant_for(self, visitor: VisitorFacts) -> bool:  # noqa: ARG002
+        return False
+
+
 def parse_condition(text: str) -> Condition:
-    """Parse a condition. Raises SchemaError."""
-    if len(text) > _LONG_CONDITION:
-        return _parse_long(text)
-    return _parse_short(text)
+    """Parse a condition. Raises SchemaError, except for a `StoredCondition`."""
+    parse = _parse_long if len(text) > _LONG_CONDITION else _parse_short
+    if not isinstance(text, StoredCondition):
+        return parse(text)
+    try:
+        return parse(str(text))
+    except SchemaError:
+        return UnreadableCondition((Clause(str(text)),))
 
 
 def _parse(text: str) -> Condition:
@@ -362,6 +381,10 @@ class Conditional:
     """The values by their conditions; kept as pairs."""
     salt: str = field(default="", compare=False, repr=False)
     """Decides which visitors are in a share. Without it, the setting keeps the salt that it has."""
+    unknown_fields: Mapping[str, Any] | None = field(
+        default=None, compare=False, repr=False, kw_only=True
+    )
+    """Internal: what a later release has stored beside the value. None keeps the setting's own."""
 
     def __post_init__(self) -> None:
         pairs = self.when.items() if isinstance(self.when, Mapping) else self.when
@@ -386,12 +409,8 @@ class Conditional:
     @cached_property
     def for_nodes(self) -> Conditional | None:
         """A copy with the conditions that test only the node; None if there are none."""
-        try:
-            rules = self.rules
-        except SchemaError:  # written by a later release
-            return None
         cases = []
-        for text, condition, value in rules:
+        for text, condition, value in self.rules:
             tests_only_node = condition.attributes - {SHARE} == {NODE}
             is_share_of_visitors = condition.share is not None and not condition.share_of
             if tests_only_node and not is_share_of_visitors:
@@ -423,7 +442,7 @@ class Conditional:
     def case_for(self, visitor: VisitorFacts, salt: str) -> tuple[str, Any]:
         """Return the first condition that holds (or "") and its value.
 
-        See `visitor_position` for `salt`.
+        A rule that cannot be read is skipped. See `visitor_position` for `salt`.
         """
         taken: dict[str, float] = {}
         for text, condition, value in self.rules:
@@ -431,10 +450,13 @@ class Conditional:
                 continue
             share = condition.share
             basis = condition.share_of
-            if share is None or (share >= ALL and not basis):
-                return text, value
-            taken[basis] = taken.get(basis, 0.0) + share
-            if condition.visitor_position(visitor, salt) < taken[basis]:
+            if share is not None and (share < ALL or basis):
+                taken[basis] = taken.get(basis, 0.0) + share
+                if condition.visitor_position(visitor, salt) >= taken[basis]:
+                    continue
+                # Even if this rule is skipped, the visitor is not in any of the later shares.
+                taken[basis] = -math.inf
+            if type(value) is not UnreadableValue:
                 return text, value
         return "", self.value
 

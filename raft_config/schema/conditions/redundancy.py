@@ -23,6 +23,8 @@ def redundant_rules(conditional: Conditional) -> dict[Condition, Condition | Non
         rules = [(condition, repr(value)) for _text, condition, value in conditional.rules]
     except SchemaError:  # a preview runs before validation, which reports the error
         return {}
+    if not all(condition.is_readable for condition, _value in rules):
+        return {}
     redundant: dict[Condition, Condition | None] = {}
     needed: list[tuple[Condition, str]] = []
     for condition, value in reversed(rules):

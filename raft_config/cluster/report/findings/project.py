@@ -25,6 +25,14 @@ UNREADABLE_SCHEDULE: Final = warning(
 """The setting has another type than when the change was scheduled. Do not cancel the end of a
 temporary change without scheduling another one: its value would stay.
 """
+UNREADABLE_RULES: Final = warning(
+    "unreadable-rules",
+    noop("A present or scheduled value of %(name)s can be read only in part. %(problem)s"),
+    noop("Deploy the release that stored it, or remove that part on the setting's page."),
+)
+"""Another release has stored a rule or a roll-out, perhaps with a new Enum member. The other rules
+and the base value still apply. Do not remove it during a deploy, while other processes read it.
+"""
 OTHER_DECLARATIONS: Final = warning(
     "other-declarations",
     noop("Node %(node)s declares these settings differently: %(settings)s."),
