@@ -29,10 +29,10 @@ from ..live.visitors import is_node_built_in
 from ..node.node import get_node
 from ..schema import Conditional, SchemaError
 from ..schema.conditions import Clause
-from ..schema.conditions.comparisons import ORDERS, TEXTS
-from ..schema.conditions.conditional import EQUALITIES, EXACT, FLAGS, NEGATIONS, NODE
-from ..schema.conditions.localized import COMPARISONS, LABELS
+from ..schema.conditions.conditional import EXACT, FLAGS, NODE
+from ..schema.conditions.localized import LABELS
 from ..schema.conditions.mistakes import guess_intended_condition, is_pattern
+from ..schema.conditions.operators import EQUALITIES, OPERATORS, ORDERS, TEXTS, Family, operators_of
 from ..schema.text import parse_decimal
 from .type_warnings import type_warnings
 
@@ -57,21 +57,18 @@ def attributes() -> list[Attribute]:
     """The built-in attributes, then the project's own."""
     built_in = [name for name in LABELS if name != NODE or is_node_built_in()]
     own = (attribute_names() or frozenset(ATTRIBUTES)).difference(built_in)
-    text_operators = tuple(
-        operator for operator in COMPARISONS if NEGATIONS.get(operator, operator) in TEXTS
-    )
     available = []
     for name in built_in:
         attribute = Attribute(
             name,
             label=str(LABELS[name]),
-            operators=("", "not") if name in FLAGS else text_operators,
+            operators=operators_of(Family.FLAG) if name in FLAGS else TEXTS,
             choices=_choices(name),
             can_share=name == NODE,
         )
         available.append(attribute)
     for name in sorted(own):
-        attribute = Attribute(name, label=name, operators=tuple(COMPARISONS), can_share=True)
+        attribute = Attribute(name, label=name, operators=tuple(OPERATORS), can_share=True)
         available.append(attribute)
     return available
 
@@ -154,7 +151,7 @@ def _operand_warnings(clause: Clause, known: Mapping[str, Mapping[str, str]]) ->
             except ValidationError as error:
                 yield from error.messages
             continue
-        if _is_among(clause.attribute, operand, choices):
+        if clause.operator not in TEXTS or _is_among(clause.attribute, operand, choices):
             continue
         meant = guess_intended_condition(clause, operand)
         if meant or is_pattern(operand):

@@ -41,7 +41,7 @@ from ..storage.rows import whole_schedule
 from .unknown_parts import require_known_rules
 
 COMPARISONS_VERSION = 5
-"""The first protocol version that supports all comparison operators."""
+"""Comparisons of this protocol version or later are checked one by one; for others, see `_salt`."""
 
 MAX_TIMESTAMP = datetime.fromisoformat("9999-01-01T00:00:00+00:00").timestamp()
 """A later time could overflow `datetime` in some time zones."""
@@ -178,24 +178,24 @@ def _require_same_meaning(values: Mapping[str, Any]) -> None:
     """Refuse to add a comparison that a member on an earlier release would evaluate differently."""
     for name, value in values.items():
         newest = _newest_clauses(value)
-        if newest and not newest <= _newest_clauses(latest().conditions_of(name)):
-            node = get_node()
-            # This node's own version may not be recorded in the cluster's configuration yet.
-            if not node.all_speak(COMPARISONS_VERSION):
-                node.require_version(COMPARISONS_VERSION)
+        if not newest:
+            continue
+        added = newest - _newest_clauses(latest().conditions_of(name))
+        if not added:
+            continue
+        version = max(clause.version_needed for clause in added)
+        node = get_node()
+        # This node's own version may not be recorded in the cluster's configuration yet.
+        if not node.all_speak(version):
+            node.require_version(version)
 
 
 def _newest_clauses(value: Any) -> set[Clause]:
-    """The comparisons in `value` that need COMPARISONS_VERSION."""
+    """The comparisons in `value` that need COMPARISONS_VERSION or a later one."""
     if not isinstance(value, Conditional):
         return set()
-    try:
-        clauses = [
-            clause for _text, condition, _value in value.rules for clause in condition.comparisons
-        ]
-        return {clause for clause in clauses if clause.needs_protocol_5}
-    except SchemaError:  # the value was written by a later release
-        return set()
+    clauses = [clause for _text, condition, _value in value.rules for clause in condition.clauses]
+    return {clause for clause in clauses if clause.version_needed >= COMPARISONS_VERSION}
 
 
 def require_room(values: Mapping[str, Any]) -> None:

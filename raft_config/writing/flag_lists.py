@@ -18,6 +18,7 @@ from ..schema import Conditional
 from ..schema.conditions import Clause, Condition
 from ..schema.conditions.comparisons import text_of
 from ..schema.conditions.conditional import EXACT, SHARE, WAFFLE_COOKIE
+from ..schema.conditions.operators import NAMING
 from ..schema.strict_json import reworded
 from .command_builder import known_setting
 from .delivery import read_latest
@@ -182,7 +183,7 @@ def _log_earlier_exceptions(
 def _list_in(condition: Condition, attribute: str) -> Clause | None:
     """The condition's clause, if it is the only one and lists values of `attribute`; else None."""
     clause, *others = condition.clauses
-    is_list = clause.attribute == attribute and clause.operator in {"is", "is one of"}
+    is_list = clause.attribute == attribute and clause.operator in NAMING
     return clause if is_list and not others else None
 
 

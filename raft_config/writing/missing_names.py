@@ -19,7 +19,8 @@ from ..exceptions import ConfigurationError, SchemaError
 from ..live.attribute_checks import attribute_names
 from ..live.attributes import ATTRIBUTES
 from ..schema import Conditional, shorten
-from ..schema.conditions.conditional import EQUALITIES, EXACT, SHARE, WAFFLE_COOKIE
+from ..schema.conditions.conditional import EXACT, SHARE, WAFFLE_COOKIE
+from ..schema.conditions.operators import EQUALITIES
 from .advice import users_among
 
 MAX_NAMED: Final = 5

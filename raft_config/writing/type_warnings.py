@@ -12,6 +12,7 @@ import re
 from collections.abc import Collection, Iterator
 from dataclasses import replace
 from decimal import Decimal
+from operator import ge, gt
 from typing import Any, Final
 
 from django.utils.translation import gettext as _
@@ -20,8 +21,8 @@ from ..live.attribute_checks import example_attributes
 from ..live.attributes import ATTRIBUTES, evaluated, query
 from ..live.visitors import for_everybody
 from ..schema.conditions import Clause
-from ..schema.conditions.comparisons import ORDERS, is_in_order, is_time
-from ..schema.conditions.conditional import EQUALITIES
+from ..schema.conditions.comparisons import is_in_order, is_time
+from ..schema.conditions.operators import EQUALITIES, ORDERS
 from ..schema.text import parse_date
 
 logger = logging.getLogger("raft_config")
@@ -85,7 +86,7 @@ def _mismatch_warning(clause: Clause, example: Any) -> str:
 
 
 def _can_compare(example: Any, operand: str) -> bool:
-    return is_in_order(example, "at least", operand) is not None
+    return is_in_order(example, ge, operand) is not None
 
 
 def _as_time_of_day(operand: str) -> str:
@@ -102,7 +103,7 @@ def _midnight_warning(clause: Clause, example: Any) -> str:
     It means after the day's first moment, whereas `at most` includes the whole day.
     """
     is_plain_date = isinstance(example, dt.date) and not isinstance(example, dt.datetime)
-    if clause.operator not in {"after", "more than"} or is_plain_date:
+    if ORDERS.get(clause.operator) is not gt or is_plain_date:
         return ""
     try:
         day = parse_date(clause.operands[0])

@@ -15,7 +15,7 @@ from django.utils.translation import gettext as _
 from ...schema import SchemaError
 from ...schema.codec import validation_error
 from ...schema.conditions import Clause, Condition, parse_condition
-from ...schema.conditions.comparisons import ORDERS
+from ...schema.conditions.operators import ORDERS, TEXTS, pattern_of
 from ...schema.strict_json import StoredCondition, parse_json, reworded
 from ...schema.text import parse_decimal
 
@@ -25,7 +25,7 @@ BLANK: Final = "__number__"
 MAX_OPERANDS: Final = 30
 """A condition with more operands than this is edited as text, not in the builder."""
 _ENDS_IN_LIST: Final = re.compile(
-    r"\b(?P<operator>is( not)?( one of)?|starts with|ends with|contains)(?=\s|$)(?!.*\sand(\s|$))",
+    rf"\b(?P<operator>(?:{pattern_of(TEXTS)})( one of)?)(?=\s|$)(?!.*\sand(\s|$))",
     re.IGNORECASE,
 )
 

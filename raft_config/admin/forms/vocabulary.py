@@ -9,6 +9,14 @@ from django.http import HttpRequest
 from django.utils.translation import gettext as _
 
 from ...schema.conditions.localized import COMPARISONS
+from ...schema.conditions.operators import (
+    EQUALITIES,
+    NAMING,
+    OPERATORS,
+    TEXTS,
+    Family,
+    operators_of,
+)
 from ...writing.advice import attributes
 
 
@@ -23,6 +31,13 @@ def vocabulary(request: HttpRequest) -> dict[str, Any]:
     builder_data = {
         "attributes": attribute_data,
         "comparisons": dict(COMPARISONS),
+        "operatorGroups": {
+            "withoutValues": operators_of(Family.FLAG, Family.PROPERTY),
+            "lists": [name for name, operator in OPERATORS.items() if operator.is_list],
+            "equalities": EQUALITIES,
+            "naming": NAMING,
+            "texts": TEXTS,
+        },
         "words": {
             "attribute": _("Attribute"),
             "comparison": _("Comparison"),

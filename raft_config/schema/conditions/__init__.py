@@ -1,8 +1,9 @@
 """Conditional values, which give some visitors a different value.
 
-`conditional` defines the syntax of conditions and evaluates them, using `comparisons` and
-`operands`. `checks` rejects conditions that cannot work as written, `mistakes` guesses what a
-suspicious condition was meant to say, and `localized` translates conditions for display.
+`operators` has the table of all comparisons. `conditional` defines the syntax of conditions and
+evaluates them, using `comparisons` and `operands`. `checks` rejects conditions that cannot work as
+written, `mistakes` guesses what a suspicious condition was meant to say, and `localized` translates
+conditions for display.
 """
 
 from .conditional import SHARE, Clause, Condition, Conditional, for_everybody, parse_condition

@@ -14,8 +14,9 @@ from typing import Final
 
 from ...exceptions import SchemaError, noop
 from ..strict_json import StoredCondition, reworded
-from .comparisons import ORDERS, TEXTS, holds_in_any_reading, is_limit
-from .conditional import ALL, NEGATED, QUOTED, SHARE, Clause, Condition, parse_condition
+from .comparisons import Order, holds_in_any_reading, is_limit
+from .conditional import ALL, QUOTED, SHARE, Clause, Condition, parse_condition
+from .operators import COMPARISON_OF, NAMING, NEGATIONS, OPPOSITES, ORDERS, SUBSTRINGS
 
 MAX_PARTS: Final = 50
 """The maximum number of clauses, joined by "and", in one condition."""
@@ -34,17 +35,10 @@ matches "de".
 _OR: Final = re.compile(r"[^\s,]\s+or\s+(?!and\s)\S", re.IGNORECASE)
 """Matches "or" between two words, but not the operand in "state is OR and staff"."""
 
-_IS: Final = ("is", "is one of")
+_FINDING: Final = frozenset(SUBSTRINGS) - NEGATIONS
 
+_OR_EQUAL: Final[dict[Order, Order]] = {gt: ge, lt: le}
 _SAME_DIRECTION: Final = ({ge}, {gt}, {ge, gt}, {le}, {lt}, {le, lt})
-
-OPPOSITES: Final = {
-    **NEGATED,
-    "at least": "less than",
-    "at most": "more than",
-    **dict.fromkeys(("before", "less than"), "at least"),
-    **dict.fromkeys(("after", "more than"), "at most"),
-}
 
 
 def distinct_conditions(texts: Iterable[str]) -> list[str]:
@@ -73,7 +67,9 @@ def _check_all(conditions: Sequence[Condition]) -> None:
 
     for position, condition in enumerate(conditions):
         _check_alone(condition)
-        operand_sets = [clause.folded for clause in condition.comparisons if clause.operator in _IS]
+        operand_sets = [
+            clause.folded for clause in condition.comparisons if clause.operator in NAMING
+        ]
         names = {name for operands in operand_sets for name in operands}
         names |= {name.split("-")[0] for name in names}  # "de" includes "de-ch"
         earlier_positions: set[int] = set()
@@ -186,19 +182,19 @@ def _implies(clause: Clause, operator: str, other: Clause) -> bool:
                 is_implied = not unlisted
         case ("is" | "is one of", "is not"):
             is_implied = clause.attribute in _SINGLE and own.isdisjoint(others)
-        case (_, "starts with" | "ends with" | "contains") if clause.operator in {*_IS, operator}:
+        case _ if operator in _FINDING and clause.operator in {*NAMING, operator}:
             # A network matches more than its own text.
-            if clause.operator in _IS and clause.lookup.networks:
+            if clause.operator in NAMING and clause.lookup.networks:
                 return False
-            matches = TEXTS[operator]
+            matches = COMPARISON_OF[operator].test
             is_implied = all(any(matches(operand, part) for part in others) for operand in own)
         case ("is not", "is not"):
             is_implied = own >= others
         case _ if {ORDERS.get(clause.operator), ORDERS.get(operator)} in _SAME_DIRECTION:
             # The clause's limit must satisfy the other comparison. If the clause itself is strict,
             # the two limits may also be equal.
-            limit_operator = {gt: "at least", lt: "at most"}.get(ORDERS[clause.operator], operator)
-            is_implied = holds_in_any_reading(clause.operands[0], limit_operator, other.operands[0])
+            order = _OR_EQUAL.get(ORDERS[clause.operator], ORDERS[operator])
+            is_implied = holds_in_any_reading(clause.operands[0], order, other.operands[0])
         case _:
             is_implied = (clause.operator, clause.operands) == (operator, other.operands)
     return is_implied

@@ -17,7 +17,7 @@ from contextlib import suppress
 from decimal import Decimal
 from enum import Enum
 from functools import lru_cache
-from operator import contains, eq, ge, gt, le, lt
+from operator import ge, le
 from typing import Any, Final
 
 from django.core.exceptions import ValidationError
@@ -37,22 +37,8 @@ from ..text import (
 
 UNREADABLE: Final = (ArithmeticError, TypeError, ValidationError, ValueError)
 
-ORDERS: Final[dict[str, Callable[[Any, Any], bool]]] = {
-    "at least": ge,
-    "more than": gt,
-    "after": gt,
-    "at most": le,
-    "less than": lt,
-    "before": lt,
-}
-"""The operators for numbers, dates, times, durations and versions."""
-TEXTS: Final[dict[str, Callable[[str, str], bool]]] = {
-    "is": eq,
-    "is one of": eq,
-    "starts with": str.startswith,
-    "ends with": str.endswith,
-    "contains": contains,
-}
+Order = Callable[[Any, Any], bool]
+"""A function such as `operator.ge`."""
 
 _VERSION: Final = r"""(?ix)v?(?P<numbers>\d+(?P<dotted>\.\d+)*)
     (?P<preview>
@@ -125,29 +111,29 @@ def parse_duration_operand(operand: str) -> dt.timedelta:
     return parse_duration(operand.lower())
 
 
-def is_in_order(value: Any, operator: str, limit: str) -> bool | None:
-    """Compare the value with the limit by one of `ORDERS`. Return None if they are incomparable."""
+def is_in_order(value: Any, order: Order, limit: str) -> bool | None:
+    """Compare the value with the limit. Return None if they are incomparable."""
     if isinstance(value, Enum):
         value = value.value
     elif isinstance(value, Model):
         # An instance whose name is like "2.10.1" is compared by that name.
         name = str(value)
-        by_name = is_in_order(name, operator, limit) if is_limit(name) else None
+        by_name = is_in_order(name, order, limit) if is_limit(name) else None
         if by_name is not None:
             return by_name
         value = comparison_key(value)
     try:
-        return ORDERS[operator](*_comparable(value, operator, limit))
+        return order(*_comparable(value, order, limit))
     except UNREADABLE:
         return None
 
 
 def is_limit(operand: str) -> bool:
-    """Whether the operand is a valid limit for the operators in `ORDERS`."""
+    """Whether the operand is a valid limit for an `Order`."""
     version = re.fullmatch(_VERSION, operand)
     if version and not (re.match(_YEAR_FIRST, operand) or is_time(operand)):
         return not (version["rest"] or re.fullmatch(_YEAR_LAST, operand))
-    return bool(is_in_order(operand, "at least", operand))
+    return bool(is_in_order(operand, ge, operand))
 
 
 def is_time(operand: str) -> bool:
@@ -161,22 +147,22 @@ def has_tag(operand: str) -> bool:
     return bool(version and version["tag"])
 
 
-def holds_in_any_reading(limit: str, operator: str, other: str) -> bool:
+def holds_in_any_reading(limit: str, order: Order, other: str) -> bool:
     """Whether the comparison holds however the two limits are parsed.
 
     For example, 2.10 is above 2.9 as a version, but not as a number.
     """
     with suppress(ArithmeticError):
-        if not ORDERS[operator](Decimal(limit), Decimal(other)):
+        if not order(Decimal(limit), Decimal(other)):
             return False
-    return is_time(limit) is is_time(other) and bool(is_in_order(limit, operator, other))
+    return is_time(limit) is is_time(other) and bool(is_in_order(limit, order, other))
 
 
-def _comparable(value: Any, operator: str, limit: str) -> tuple[Any, Any]:
+def _comparable(value: Any, order: Order, limit: str) -> tuple[Any, Any]:
     if not isinstance(value, dt.date | dt.time | dt.timedelta | int | float | Decimal):
         value = _parse_like_limit(str(value).strip(), limit)
     if isinstance(value, dt.date):
-        return _comparable_moments(value, operator, limit)
+        return _comparable_moments(value, order, limit)
     if isinstance(value, dt.time):
         return value.replace(tzinfo=None), parse_time(limit)
     if isinstance(value, dt.timedelta):
@@ -206,10 +192,10 @@ def _parse_like_limit(text: str, limit: str) -> Any:
     return text
 
 
-def _comparable_moments(moment: dt.date, operator: str, limit: str) -> tuple[Any, Any]:
+def _comparable_moments(moment: dt.date, order: Order, limit: str) -> tuple[Any, Any]:
     if re.fullmatch(r"\d{4}", limit):
         return site_date(moment).year, int(limit)
-    if operator == "at most":  # a date as the limit includes that whole day
+    if order is le:  # a date as the limit includes that whole day
         with suppress(ValueError):
             return site_date(moment), parse_date(limit)
     return to_utc(moment), to_utc(parse_datetime(limit))

@@ -5,7 +5,7 @@
     plan is one of pro, team       also `is not one of`
     email does not contain +test   also `does not start with` and `does not end with`
     company has a value            also `has no value`
-    app_version at least 2.10      numbers, dates, times and versions; the others are in `ORDERS`
+    app_version at least 2.10      numbers, dates, times and versions; see `operators` for more
     10 %                           a share of the visitors; `10 % of tenant`: of their tenants
     staff and language is de       all of them hold
 
@@ -30,9 +30,12 @@ import logging
 import math
 import re
 from collections.abc import Callable, Iterable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field
 from decimal import Decimal
 from functools import cached_property, lru_cache
+from itertools import product
+from operator import contains
 from typing import TYPE_CHECKING, Any, ClassVar, Final, Protocol, cast
 
 from django.utils.translation import gettext as _
@@ -40,10 +43,24 @@ from django.utils.translation import gettext as _
 from ...conf.problem_log import OngoingProblems
 from ...exceptions import SchemaError, noop
 from ..strict_json import StoredCondition, UnreadableValue
-from .comparisons import ORDERS, TEXTS, has_tag, has_value, is_in_order, is_time, is_true, text_of
+from .comparisons import UNREADABLE, has_tag, is_in_order, is_time, text_of
+from .operators import (
+    COMPARISON_OF,
+    EQUALITIES,
+    NAMING,
+    NEGATED,
+    NEGATIONS,
+    OPERATORS,
+    ORDERS,
+    SUBSTRINGS,
+    Family,
+    operators_of,
+    pattern_of,
+    spellings_of,
+)
 
 if TYPE_CHECKING:
-    from .operands import Operands
+    from .operands import Operands, TextTest
 
 logger = logging.getLogger("raft_config")
 
@@ -59,61 +76,15 @@ FLAGS: Final = ("authenticated", "staff", "superuser")
 QUOTED: Final = r'"(?:[^"\\]|\\.)*"|[“„][^“”„]*[“”]'
 """A string in JSON's quotes, or in the typographic quotes of phones and word processors."""
 
-EQUALITIES: Final = ("is", "is one of", "is not")
-HAS_VALUE: Final = "has a value"
-NEGATIONS: Final = {
-    "not": "",
-    "has no value": HAS_VALUE,
-    "is not": "is",
-    "does not start with": "starts with",
-    "does not end with": "ends with",
-    "does not contain": "contains",
-}
-"""Maps each negative operator to the operator that it negates."""
-NEGATED: Final = {
-    **NEGATIONS,
-    **{operator: negation for negation, operator in NEGATIONS.items()},
-    "is one of": "is not",
-}
-"""Maps each operator to the one that results from a leading `not`."""
-
-_WITHOUT_OPERANDS: Final = {
-    **dict.fromkeys((HAS_VALUE, "exists"), HAS_VALUE),
-    **dict.fromkeys(("has no value", "does not exist"), "has no value"),
-}
-_OPERATORS: Final = {
-    **dict.fromkeys(("is not one of", "not in", "not equals", "does not equal", "!="), "is not"),
-    **dict.fromkeys(("equals", "==", "="), "is"),
-    "in": "is one of",
-    **dict.fromkeys(("does not contain", "not contains"), "does not contain"),
-    **{operator: operator for operator in ("does not start with", "does not end with")},
-    **dict.fromkeys(("is at least", "version at least", "at least"), "at least"),
-    **dict.fromkeys(("is before", "before"), "before"),
-    **{operator: operator for operator in ("is one of", "is not", *TEXTS, *ORDERS)},
-    **dict.fromkeys(("greater than", "over", "above", ">"), "more than"),
-    **dict.fromkeys(("fewer than", "under", "below", "<"), "less than"),
-    ">=": "at least",
-    "<=": "at most",
-}
-"""Maps each accepted spelling of an operator to its stored form."""
-_FIRST_OPERATORS: Final = (
-    "",
-    "not",
-    "is",
-    "is one of",
-    "is not",
-    "starts with",
-    "at least",
-    "before",
-)
-_SECOND_OPERATORS: Final = (*_FIRST_OPERATORS, *TEXTS, *ORDERS)
+_FIRST_VERSION: Final = 2
+"""The protocol version that added conditions."""
+_WITHOUT_OPERANDS: Final = spellings_of(Family.PROPERTY)
+_WITH_OPERANDS: Final = spellings_of(Family.EQUALITY, Family.SUBSTRING, Family.ORDER, Family.OTHER)
 _SEVERAL: Final = (list, tuple, set, frozenset)
 _LONG_CONDITION: Final = 1000
 _IN_QUOTES: Final = rf"(?:{QUOTED})(?=\s*(?:,|and\s|\Z))"
 _OPERAND: Final = rf'{_IN_QUOTES}|(?!{_IN_QUOTES})[^\s",]+(?:\s+(?!and\s)[^\s",]+)*'
 """The pattern must be unambiguous, or a mistake after n operands would cost 2^n attempts."""
-_ANY_OPERATOR: Final = "|".join(_OPERATORS).replace(" ", r"\s+")
-_ANY_TEST: Final = "|".join(_WITHOUT_OPERANDS).replace(" ", r"\s+")
 _NEEDS_QUOTES: Final = (
     r"""(?i)[",“„]|^[\s']|\s$|\s(and|or)(\s|$)|^or\s|^(not|one\s+of|at\s+least|before)(\s|$)"""
 )
@@ -123,9 +94,9 @@ _DOUBLE_FULL_STOP: Final = r"([.!?…。])[.。]$"
 _CLAUSE: Final = rf"""(?ix)\s*(?:
         (?P<share>\d+(?:[.,]\d+)?)\s*%(?:\s+of\s+(?:visitors|(?P<of>[a-z_]\w*)))?
         | (?P<negated>not\s+)?(?P<attribute>[a-z_]\w*)
-          (?:\s+(?P<operator>{_ANY_OPERATOR})\s+
+          (?:\s+(?P<operator>{pattern_of(_WITH_OPERANDS)})\s+
              (?P<operands>(?:{_OPERAND})(?:\s*,\s*(?:{_OPERAND}))*)
-           | \s+(?P<test>{_ANY_TEST}))?
+           | \s+(?P<test>{pattern_of(_WITHOUT_OPERANDS)}))?
     )\s*(?:\band\s+(?=\S)|\Z)"""
 
 
@@ -184,49 +155,60 @@ class Clause:
     @property
     def is_new(self) -> bool:
         """Whether the first release with conditions would reject or misread this clause."""
-        return (
-            self.operator not in _FIRST_OPERATORS
-            or self.attribute == WAFFLE_COOKIE
-            or (self.attribute == SHARE and len(self.operands) > 1)
-            or (self.operator in ORDERS and has_tag(self.operands[0]))
-        )
+        return self.version_needed > _FIRST_VERSION
 
     @property
-    def needs_protocol_5(self) -> bool:
-        """Whether release 0.2.0 would reject this clause, or compare its operands as strings."""
-        return (
-            self.operator not in _SECOND_OPERATORS
-            or (self.operator in ORDERS and is_time(self.operands[0]))
-            or (self.operator in EQUALITIES and bool(self.lookup.networks))
-        )
+    def version_needed(self) -> int:
+        """The first protocol version whose releases give this clause the meaning it has here."""
+        return max(OPERATORS[self.operator].since, self._version_of_operands)
+
+    @property
+    def _version_of_operands(self) -> int:
+        is_order = self.operator in ORDERS
+        has_network = self.operator in EQUALITIES and self.lookup.networks
+        if has_network or (is_order and is_time(self.operands[0])):
+            return 5
+        is_share_of_attribute = self.is_share and len(self.operands) > 1
+        is_prerelease = is_order and has_tag(self.operands[0])
+        if is_share_of_attribute or is_prerelease or self.attribute == WAFFLE_COOKIE:
+            return 3
+        return _FIRST_VERSION
 
     def holds(self, visitor: VisitorFacts) -> bool:
         """Whether the clause is true of this visitor. Shares are decided by `Conditional`."""
-        operator = NEGATIONS.get(self.operator, self.operator)
-        is_negated = self.operator in NEGATIONS
-        return self._matches(visitor.attribute(self.attribute), operator) is not is_negated
+        is_match = self._matches(visitor.attribute(self.attribute))
+        return not is_match if self.operator in NEGATIONS else is_match
 
-    def _matches(self, attribute: Any, operator: str) -> bool:
+    def _matches(self, attribute: Any) -> bool:
+        test = COMPARISON_OF[self.operator].test
         if not self.operands:
-            return has_value(attribute) if operator == HAS_VALUE else is_true(attribute)
+            return test(attribute)
         values = _values_in(attribute)
-        if operator in ORDERS:
-            return any(self._is_in_order(value) for value in values)
-        if operator in EQUALITIES:
+        if self.operator in EQUALITIES:
             return any(map(self.lookup.include, values))
-        # The list [15] does not contain 5.
-        has_members = operator == "contains" and isinstance(attribute, _SEVERAL)
+        if self.operator in ORDERS:
+            return any(self._is_in_order(value) for value in values)
+        if self.operator in SUBSTRINGS:
+            return self._occurs_in(values, test, is_list=isinstance(attribute, _SEVERAL))
+        for value, operand in product(values, self.operands):
+            with suppress(*UNREADABLE):
+                if test(value, operand):
+                    return True
+        return False
+
+    def _occurs_in(self, values: list[Any], test: TextTest, *, is_list: bool) -> bool:
+        has_members = is_list and test is contains  # the list [15] does not contain 5
         for value in values:
             if has_members and isinstance(value, int | float | Decimal):
                 is_match = self.lookup.include(value)
             else:
-                is_match = self.lookup.occur_in(value, operator)
+                is_match = self.lookup.occur_in(value, test)
             if is_match:
                 return True
         return False
 
     def _is_in_order(self, value: Any) -> bool:
-        results = [is_in_order(value, self.operator, limit) for limit in self.operands]
+        results = [is_in_order(value, ORDERS[self.operator], limit) for limit in self.operands]
         # Do not warn about a string, which may be anything that a client sent. Any other type that
         # cannot be compared points to a mistake in the condition.
         is_mistake = None in results and not isinstance(value, str)
@@ -343,22 +325,23 @@ def _parse(text: str) -> Condition:
         match = re.compile(_CLAUSE).match(text, position)
         clause = _build_clause(match) if match else None
         if match is None or clause is None:
-            raise SchemaError(
-                noop(
-                    "has a condition that cannot be read: “%(text)s”. Write it like “staff”, "
-                    "“10 %%”, “country is CH” or “plan is one of pro, team”. The other "
-                    "comparisons are “is not”, “starts with”, “ends with”, “contains”, “does not "
-                    "contain”, “has a value”, “has no value”, “at least”, “at most”, “more than”, "
-                    "“less than”, “before” and “after”"
-                ),
-                text=text,
-            )
+            raise _syntax_error(text)
         if clause.attribute == SHARE and clause.operands[-1] in FLAGS:  # "10 % of staff"
             clauses.append(Clause(clause.operands[-1]))
             clause = Clause(SHARE, "", clause.operands[:1])
         clauses.append(clause)
         position = match.end()
     return Condition(tuple(clauses))
+
+
+def _syntax_error(text: str) -> SchemaError:
+    in_examples = (*operators_of(Family.FLAG), *NAMING)
+    others = ", ".join(f"“{name}”" for name in OPERATORS if name not in in_examples)
+    problem = noop(
+        "has a condition that cannot be read: “%(text)s”. Write it like “staff”, “10 %%”, “country "
+        "is CH” or “plan is one of pro, team”. The other comparisons are %(others)s"
+    )
+    return SchemaError(problem, text=text, others=others)
 
 
 _parse_short: Final = lru_cache(maxsize=10_000)(_parse)
@@ -487,7 +470,7 @@ def _build_clause(match: re.Match[str]) -> Clause | None:
         return Clause(SHARE, "", (percentage,))
     typed = match["operator"] or match["test"] or ""
     typed = " ".join(typed.lower().split())
-    operator = _OPERATORS.get(typed) or _WITHOUT_OPERANDS.get(typed, "")
+    operator = _WITH_OPERANDS.get(typed) or _WITHOUT_OPERANDS.get(typed, "")
     try:
         operands = tuple(map(_unquoted, re.findall(_OPERAND, match["operands"] or "")))
         if match["negated"]:

@@ -9,31 +9,13 @@ from typing import TYPE_CHECKING, Any, Final
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_lazy
 
+from .operators import NAMING, OPERATORS
+
 if TYPE_CHECKING:
     from .conditional import Clause, Condition
 
-COMPARISONS: Final[Mapping[str, Any]] = {
-    "": gettext_lazy("yes"),
-    "not": gettext_lazy("no"),
-    "is": gettext_lazy("is"),
-    "is one of": gettext_lazy("is one of"),
-    "is not": gettext_lazy("is not"),
-    "starts with": gettext_lazy("starts with"),
-    "ends with": gettext_lazy("ends with"),
-    "contains": gettext_lazy("contains"),
-    "does not start with": gettext_lazy("does not start with"),
-    "does not end with": gettext_lazy("does not end with"),
-    "does not contain": gettext_lazy("does not contain"),
-    "at least": gettext_lazy("is at least"),
-    "more than": gettext_lazy("is more than"),
-    "at most": gettext_lazy("is at most"),
-    "less than": gettext_lazy("is less than"),
-    "before": gettext_lazy("is before"),
-    "after": gettext_lazy("is after"),
-    "has a value": gettext_lazy("has a value"),
-    "has no value": gettext_lazy("has no value"),
-}
-"""Each operator of a `Clause`, in the reader's language. Four of them have no operands."""
+COMPARISONS: Final = {name: operator.label for name, operator in OPERATORS.items()}
+"""Each operator of a `Clause`, in the reader's language."""
 
 LABELS: Final[Mapping[str, Any]] = {
     "staff": gettext_lazy("Staff"),
@@ -62,7 +44,6 @@ _PEOPLE: Final[Mapping[tuple[str, str], Any]] = {
     ("authenticated", ""): gettext_lazy("logged-in users"),
     ("authenticated", "not"): gettext_lazy("anonymous visitors"),
 }
-_NAMING: Final = ("is", "is one of")
 
 
 def phrase(condition: Condition) -> str:
@@ -102,7 +83,7 @@ def audience(condition: Condition) -> str:
     clause, *others = condition.clauses
     if not others and (clause.is_share or (clause.attribute, clause.operator) in _PEOPLE):
         return clause_phrase(clause)
-    if not others and clause.attribute in ("group", "user") and clause.operator in _NAMING:
+    if not others and clause.attribute in ("group", "user") and clause.operator in NAMING:
         return ", ".join(_("“%s”") % name if "," in name else name for name in clause.operands)
     return _("“%s”") % phrase(condition)
 

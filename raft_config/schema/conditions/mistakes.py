@@ -13,10 +13,10 @@ from dataclasses import replace
 from typing import Final
 
 from ...exceptions import SchemaError
-from .checks import OPPOSITES
-from .comparisons import ORDERS, is_limit
-from .conditional import EQUALITIES, FLAGS, HAS_VALUE, NEGATIONS, Clause, Condition, parse_condition
+from .comparisons import is_limit
+from .conditional import FLAGS, Clause, Condition, parse_condition
 from .operands import network_in
+from .operators import EQUALITIES, HAS_VALUE, NEGATIONS, OPPOSITES, ORDERS
 
 _KINDS_OF_USERS: Final = {
     **{flag: flag for flag in FLAGS},
@@ -157,7 +157,9 @@ def _as_pattern(clause: Clause, operand: str) -> Clause | None:
     return _negate_like(clause, Clause(clause.attribute, operator, (literal,)))
 
 
-def _negate_like(typed: Clause, meant: Clause) -> Clause:
-    """Return `meant`, negated if `typed` is negated."""
-    is_negated = typed.operator in NEGATIONS
-    return replace(meant, operator=OPPOSITES[meant.operator]) if is_negated else meant
+def _negate_like(typed: Clause, meant: Clause) -> Clause | None:
+    """Return `meant`, negated if `typed` is negated; None if it has no opposite."""
+    if typed.operator not in NEGATIONS:
+        return meant
+    opposite = OPPOSITES.get(meant.operator)
+    return None if opposite is None else replace(meant, operator=opposite)

@@ -15,6 +15,7 @@ from contextlib import suppress
 from decimal import Decimal
 from enum import Enum
 from functools import cached_property
+from operator import contains
 from typing import Any, Final
 from uuid import UUID
 
@@ -31,6 +32,7 @@ from .comparisons import (
 )
 
 Parser = Callable[[str], Hashable]
+TextTest = Callable[[str, str], bool]
 Network = ipaddress.IPv4Network | ipaddress.IPv6Network
 Form = tuple[Parser, Hashable, bool]
 """An operand parser, the parsed result that matches a value, and whether the match is exact."""
@@ -77,12 +79,12 @@ class Operands:
                 kept = [operand for operand in kept if _try_parse(parse, operand) not in forms]
         return tuple(kept)
 
-    def occur_in(self, value: Any, operator: str) -> bool:
-        """Whether the value "starts with", "ends with" or "contains" one of the operands."""
+    def occur_in(self, value: Any, test: TextTest) -> bool:
+        """Whether the value has one of the operands as a substring that passes `test`."""
         return any(
-            part in self.texts
+            part in self.texts and test(text, part)
             for text in self._spellings(value)
-            for part in self._substrings(text, operator)
+            for part in self._substrings(text, test)
         )
 
     @cached_property
@@ -120,16 +122,16 @@ class Operands:
             self._parsed[parse] = frozenset(parsed - {None})
         return self._parsed[parse]
 
-    def _substrings(self, text: str, operator: str) -> Iterator[str]:
+    def _substrings(self, text: str, test: TextTest) -> Iterator[str]:
         """Yield the substrings of `text` that could match an operand."""
-        if operator == "contains" and len(self.texts) < len(text):  # fewer operands than positions
+        if test is contains and len(self.texts) < len(text):  # fewer operands than positions
             yield from (operand for operand in self.texts if operand in text)
             return
         for length in self._lengths:
             last = len(text) - length
-            if operator == "starts with":
+            if test is str.startswith:
                 yield text[:length]
-            elif operator == "ends with":
+            elif test is str.endswith:
                 yield text[last : last + length]
             else:
                 yield from (text[start : start + length] for start in range(last + 1))

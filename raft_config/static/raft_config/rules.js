@@ -7,11 +7,10 @@
 "use strict";
 
 (() => {
-  const { attributes, comparisons, words } = JSON.parse(document.getElementById("raft-vocabulary").textContent);
+  const { attributes, comparisons, operatorGroups, words } = JSON.parse(document.getElementById("raft-vocabulary").textContent);
   const SHARE = "%";
   const GROUP = "group:";
-  const LISTS = ["is one of", "is not"];
-  const WITHOUT_VALUES = ["", "not", "has a value", "has no value"];
+  const { withoutValues, lists, equalities, naming, texts } = operatorGroups;
   // A site that runs alone has no other node to tell apart.
   const offered = attributes.filter((known) => known.name !== "node" || known.choices.length !== 1);
   const groups = attributes.find((known) => known.name === "group")?.choices ?? [];
@@ -76,10 +75,10 @@
       const operator = clause[1];
       const operands = (clause[2] = clause[2].flat());
       const { choices } = attribute();
-      const isChosen = choices.length && ["is", ...LISTS].includes(operator);
+      const isChosen = choices.length && equalities.includes(operator);
       const setter = (place, read) => (value) => { operands[place] = read(value); update(); };
       const changeList = (change) => () => { change(); drawValues(true); update(); notify(values); };
-      const isSplit = ["is", ...LISTS].includes(operator) || /with|contain/.test(operator);
+      const isSplit = texts.includes(operator);
       values.replaceChildren(
         ...operands.map((operand, place) => element(
           "span", { className: "raft-operand" },
@@ -88,7 +87,7 @@
             : input(words.operand, isSplit && valuesIn(operand, operator).length > 1 ? `"${operand}"` : operand, setter(place, (text) => (isSplit ? valuesIn(text, operator) : text)), isSplit && { onpaste: onPastedColumn(operator, (pasted) => changeList(() => operands.splice(place, 1, ...pasted))()) }),
           ...(operands.length > 1 ? [button("×", words.removeOperand, changeList(() => operands.splice(place, 1)))] : []),
         )),
-        ...(LISTS.includes(operator) ? [button("+", words.addOperand, changeList(() => operands.push("")))] : []),
+        ...(lists.includes(operator) ? [button("+", words.addOperand, changeList(() => operands.push("")))] : []),
       );
       if (focused) Array.from(values.querySelectorAll("select, input")).pop().focus();
     }
@@ -104,7 +103,7 @@
 
     function setOperator(chosen) {
       const kept = clause[2].length ? clause[2].flat() : [""];
-      clause.splice(1, 2, chosen, WITHOUT_VALUES.includes(chosen) ? [] : kept.slice(0, LISTS.includes(chosen) ? undefined : 1));
+      clause.splice(1, 2, chosen, withoutValues.includes(chosen) ? [] : kept.slice(0, lists.includes(chosen) ? undefined : 1));
       drawValues();
       update();
     }
@@ -171,7 +170,7 @@
     }
   }
 
-  const namesUsers = (clauses) => clauses.some(([attribute, operator]) => attribute === "user" && ["is", "is one of"].includes(operator));
+  const namesUsers = (clauses) => clauses.some(([attribute, operator]) => attribute === "user" && naming.includes(operator));
 
   function enhanceBuilder(builder) {
     const body = builder.querySelector("tbody");
