@@ -35,7 +35,7 @@ def _has_rules_of_unknown_type(state: SettingState) -> bool:
 def unreadable_rules_error(name: str) -> InvalidCommandError:
     problem = noop(
         "%(name)s has rules or a roll-out that this release cannot read. Make this change with the "
-        "release that stored them, or remove them first."
+        "release that stored them, or first take the roll-out back or remove the rules."
     )
     return InvalidCommandError(problem, name=name)
 

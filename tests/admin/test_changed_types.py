@@ -101,11 +101,22 @@ def test_it_can_be_reset(editor, retype):
     assert warnings() == []
 
 
-def test_rules_are_corrected_on_its_own_page_and_not_lost_in_the_list(editor, retype):
-    retype(Conditional(["17"], {"staff": ["ada"], "10 %": ["3"]}), IDS)
+def test_rules_of_another_type_are_not_lost_in_the_list(editor, retype):
+    retype(Conditional("17", {"staff": "ada"}), IDS)
     assert "Its rules cannot be read." in text_of(editor.send(LIST, 200, KEY="18"))
+
+
+def test_rules_are_not_lost_by_an_editor_who_may_not_see_them(retype, staff):
+    retype(Conditional("xl", {"staff": "xxl"}), Setting(Size.SMALL, group="Orders"))
+    page = staff("change_group_orders").send(OWN_PAGE, 200, if__0="10 %", then__0="l")
+    assert "Its rules cannot be read." in text_of(page)
+    assert "xxl" not in text_of(page)
+
+
+def test_rules_are_corrected_on_its_own_page(editor, retype):
+    retype(Conditional(["17"], {"staff": ["ada"], "10 %": ["3"]}), IDS)
     assert editor.form(OWN_PAGE)["then-0"] == "ada"
-    assert "Line 1: “ada”" in text_of(editor.send(OWN_PAGE, 200))
+    assert "Line 1: “ada”" in text_of(editor.send(OWN_PAGE, 200, then__0="ada\n42"))
     editor.send(OWN_PAGE, then__0="42")
     assert history.states.current_state("KEY").given == Conditional(
         [17], {"staff": [42], "10 %": [3]}

@@ -143,7 +143,7 @@ def test_only_known_modules_take_a_stored_text_apart():
 
     imported = r"state_machine\S* import (\([^)]*|.*)\b(is_off|inner_texts|kept_text)\b"
     assert users(imported) == UNWRAPPING.keys()
-    assert users(r"decode\(Rollout") == {"live/setting_state.py"}
+    assert users(r"Rollout\.from_record") == {"live/setting_state.py"}
     assert users(r"\.end_of\b|\.is_request\b") == {"storage/rows.py"}
 
 

@@ -61,6 +61,21 @@ def test_setting_is_declared_before_its_use_and_pruned_after_it(alone: Cluster) 
     assert stored(alone) == {"SHOP_NAME": "old", "PER_PAGE": 30}
 
 
+@pytest.mark.follows("unreadable-rules")
+def test_skipped_rule_applies_again_with_the_release_that_stored_it(alone: Cluster) -> None:
+    def release(members: str) -> str:
+        return "import enum\n" + declaring(SIZE=f"enum.IntEnum('Size', '{members}').S")
+
+    deploy(alone, "a", release("S M L"))
+    change(alone, "set", "SIZE=2", "--when", "node is a", "3")
+    deploy(alone, "a", release("S M"))
+    assert read(alone, "SIZE") == 2
+    assert "“node is a” is skipped" in await_finding(alone, "a", "unreadable-rules")["text"]
+    deploy(alone, "a", release("S M L"))
+    assert read(alone, "SIZE") == 3
+    wait_for(Operator(alone).is_healthy)
+
+
 @pytest.mark.follows("A stored value does not fit", "unreadable-value")
 def test_value_of_an_earlier_type_is_set_again(alone: Cluster) -> None:
     change(alone, "set", "BANNER=Bread")

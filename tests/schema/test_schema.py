@@ -181,7 +181,6 @@ def test_decode_accepts_only_what_encode_writes(kind, stored, raw):
         "{}",
         '{"type":"int"}',
         '{"value":5}',
-        '{"type":"int","value":5,"more":1}',
         '{"type":"int","value":5,"value":6}',
         '{"type":["int"],"value":5}',
         '{"type":"int","value":5.0}',
@@ -200,6 +199,14 @@ def test_decode_accepts_only_what_encode_writes(kind, stored, raw):
 def test_an_int_is_read_from_its_own_form_only(text):
     with pytest.raises(SchemaError):
         Setting(5).decode(text)
+
+
+@pytest.mark.parametrize("field", ['"more":1', '"if":[["staff",6,1]]', '"if":[{"staff":6}]'])
+def test_an_unknown_field_is_ignored_in_the_log_but_refused_in_a_file(field):
+    text = '{"type":"int","value":5,' + field + "}"
+    assert Setting(1).decode(text) == 5
+    with pytest.raises(SchemaError):
+        Setting(1).decode_given(text)
 
 
 @pytest.mark.parametrize(

@@ -221,7 +221,7 @@ def read_everywhere(editor, index, names):
 
 
 def write_notifications(declare, names):
-    declare(names, {"NOTIFY": [{"email": "team@example.com"}]})
+    declare(names, {"NOTIFY": [{"MAIL": ["team@example.com"]}]})
     messages = list(waiting_messages(get_config().notify[0], 0))
     assert messages
     for message in messages:
@@ -229,12 +229,20 @@ def write_notifications(declare, names):
         assert message.as_data()
 
 
-@pytest.mark.parametrize("has_own_pages", [False, pytest.param(True, marks=pytest.mark.long)])
-def test_no_page_or_command_fails(editor, declare, has_own_pages):
+def test_an_unknown_comparison_in_a_rollout_makes_no_page_fail(editor, declare):
+    declare(["KEY"])
+    store({"KEY": EVERYTHING["NEW_COMPARISON_IN_STEP"]})
+    assert "takes no further step" in editor.text(f"{EDIT}?name=KEY")
+    for url in (LIST, HISTORY, f"{EDIT}?name=LIMIT", f"{API}KEY/rollout/"):
+        editor.get(url)
+
+
+@pytest.mark.long
+def test_no_page_or_command_fails(editor, declare):
     index = store(EVERYTHING)
     schedule_id = store(EVERYTHING, apply_at=tomorrow().timestamp())
     number = request_approval(EVERYTHING)
-    read_everywhere(editor, index, EVERYTHING if has_own_pages else ["NEW_COMPARISON_IN_STEP"])
+    read_everywhere(editor, index, EVERYTHING)
     editor.get(f"{SCHEDULES}{schedule_id}/cancel/")
     editor.get(f"{LIST}requests/{number}/")
     editor.send(LIST, LIMIT="20")

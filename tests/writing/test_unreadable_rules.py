@@ -1,4 +1,4 @@
-"""A new value cannot keep rules that the setting no longer reads, and says so."""
+"""A new value cannot keep rules that were stored with another type, and says so."""
 
 import io
 
@@ -8,10 +8,10 @@ from raft_config import Conditional, Setting, config
 
 
 def test_new_value_says_that_it_drops_unreadable_rules(settings, tmp_path, transactional_db):
-    untyped = {"SETTINGS": {"IDS": Setting([])}, "VERSION_FILE": str(tmp_path / "version")}
-    settings.RAFT_CONFIG = untyped
-    config.IDS = Conditional(["1", "n/a"], {"staff": ["2"]})
-    settings.RAFT_CONFIG = untyped | {"SETTINGS": {"IDS": Setting([], type=list[int])}}
+    as_text = {"SETTINGS": {"IDS": Setting("")}, "VERSION_FILE": str(tmp_path / "version")}
+    settings.RAFT_CONFIG = as_text
+    config.IDS = Conditional("1, n/a", {"staff": "2"})
+    settings.RAFT_CONFIG = as_text | {"SETTINGS": {"IDS": Setting([], type=list[int])}}
 
     def set_ids(text):
         output = io.StringIO()
