@@ -141,6 +141,8 @@ def _parameters(found: Any) -> str:
         return ", ".join(_assigned(field.name, field.value) for field in fields if field.annotation)
     words: list[str] = []
     for parameter in found.parameters:
+        if _is_internal_field(found, parameter.name):
+            continue
         stars = {"var_positional": "*", "var_keyword": "**"}.get(parameter.kind.name, "")
         if parameter.kind.name == "keyword_only" and not any(word[0] == "*" for word in words):
             words.append("*")
@@ -151,6 +153,11 @@ def _parameters(found: Any) -> str:
             default = None if stars else parameter.default
             words.append(_assigned(f"{stars}{parameter.name}{annotation}", default))
     return ", ".join(words)
+
+
+def _is_internal_field(found: Any, name: str) -> bool:
+    field = found.members.get(name)
+    return bool(field and field.docstring and field.docstring.value.startswith("Internal"))
 
 
 def _assigned(name: str, default: object) -> str:

@@ -11,10 +11,10 @@ from django.db import DEFAULT_DB_ALIAS
 from django.db.models import Manager, QuerySet
 from django.utils.functional import LazyObject, Promise
 
+from .. import schema
 from ..compat import lazy_target
 from ..conf import name_of
 from ..process.queries import query_for_coroutine
-from ..schema.callables import load_callable
 from ..schema.conditions.conditional import NODE
 
 Result = TypeVar("Result")
@@ -35,7 +35,7 @@ def attributes_from(function: object, key: str, subject: object) -> dict[str, An
     """Return the attributes that the function in RAFT_CONFIG[key] gives for a request or user."""
     if function is None or subject is None:
         return {}
-    get_attributes = load_callable(function, name_of(key))
+    get_attributes = schema.callables.load_callable(function, name_of(key))
     return lower_names(get_attributes(subject))
 
 

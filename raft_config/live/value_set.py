@@ -11,7 +11,6 @@ from django.utils.functional import Promise
 from django.utils.translation import gettext as _
 
 from .._hooks import hook
-from ..conf.translation import localized_message
 from ..process.refresher import Refresher
 from ..schema import Conditional, DecryptionError, SchemaError, Setting, declared, stored_name_of
 from ..schema.resolution import declared_salt, own
@@ -131,6 +130,8 @@ class Loaded:
 
     def problem_of(self, name: str) -> str:
         """Say which parts of the stored value cannot be read, and why; "" if all of it can."""
+        from ..conf.translation import localized_message  # noqa: PLC0415 - only for display
+
         sentences = rule_problems(self.conditions_of(name))
         if name in self.unreadable:
             if name in self.conditional:

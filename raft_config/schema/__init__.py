@@ -28,6 +28,7 @@ from .._lazy import exports
 from ..exceptions import SchemaError as SchemaError
 
 if TYPE_CHECKING:
+    from . import callables as callables
     from . import enums as enums
     from . import labels as labels
     from . import list_input as list_input

@@ -13,9 +13,9 @@ from typing import Any
 from django import forms
 from django.utils.functional import Promise
 
+from .. import schema
 from ..conf import FieldSpec, RaftConfig, did_you_mean, name_of
 from ..exceptions import ConfigurationError
-from .callables import load
 from .setting import Setting
 
 
@@ -44,7 +44,7 @@ def file_kind(name: object, fields: Mapping[Any, Sequence[Any]]) -> str:
     """Return "image" or "file" if this entry of FIELDS is an upload field, otherwise ""."""
     if not isinstance(name, str | type) or name not in fields:
         return ""
-    field_class = load(fields[name][0], f"{name_of('FIELDS')}[{name!r}]")
+    field_class = schema.callables.load(fields[name][0], f"{name_of('FIELDS')}[{name!r}]")
     if not (isinstance(field_class, type) and issubclass(field_class, forms.FileField)):
         return ""
     return "image" if issubclass(field_class, forms.ImageField) else "file"
@@ -53,9 +53,9 @@ def file_kind(name: object, fields: Mapping[Any, Sequence[Any]]) -> str:
 def named_field(name: str | type, spec: FieldSpec) -> Callable[[], forms.Field]:
     """A factory for the form field of that name in FIELDS. Raises ConfigurationError."""
     place = f"{name_of('FIELDS')}[{name!r}]"
-    field_class = load(spec[0], place)
+    field_class = schema.callables.load(spec[0], place)
     field_options = dict(spec[1])
-    widget_class = load(field_options.pop("widget", None), place)
+    widget_class = schema.callables.load(field_options.pop("widget", None), place)
     widget_options = field_options.pop("widget_kwargs", None) or {}
     if isinstance(field_class, type) and issubclass(field_class, forms.FileField):
         # Constance stores an upload on one machine and its path as the value. The path is a string.

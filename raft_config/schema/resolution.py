@@ -14,9 +14,9 @@ from typing import Any, Final, TypeVar
 from django.core.exceptions import ValidationError
 from django.utils.functional import Promise
 
+from .. import schema
 from ..conf import get_config, name_of
 from ..conf.problem_log import OngoingProblems
-from .callables import load_callable
 from .conditions import Conditional, for_everybody
 from .declarations import declared, present_names
 from .declarative import Settings, attributes, registry
@@ -111,7 +111,9 @@ _problems: Final = OngoingProblems()
 def listeners(name: str) -> list[Callable[..., Any]]:
     """Import and return the setting's `on_change` callables. Raises ConfigurationError."""
     place = f"on_change of {name}"
-    return [load_callable(handler, place) for handler in declared()[name].on_change]
+    return [
+        schema.callables.load_callable(handler, place) for handler in declared()[name].on_change
+    ]
 
 
 def clean_each(values: Mapping[str, Any]) -> dict[str, tuple[Any, str]]:
@@ -227,4 +229,4 @@ def _applicable_checks(
 def project_clean() -> Callable[..., Any] | None:
     """RAFT_CONFIG["CLEAN"], imported. Raises ConfigurationError."""
     clean = get_config().clean
-    return None if clean is None else load_callable(clean, name_of("CLEAN"))
+    return None if clean is None else schema.callables.load_callable(clean, name_of("CLEAN"))

@@ -24,7 +24,6 @@ from typing import Any, NamedTuple
 
 from django.utils.translation import gettext as _
 
-from ..conf.translation import localized_message
 from ..exceptions import SchemaError
 from ..state_machine import has_conditions
 from .conditions import Condition, Conditional, parse_condition
@@ -114,7 +113,8 @@ def rule_problems(given: Any) -> list[str]:
 
 def rule_problem(condition: str, value: Any) -> str:
     """Say why readers skip this rule, which must be one of `unreadable_rules`."""
-    from .wording import shorten  # noqa: PLC0415 - only needed for display
+    from ..conf.translation import localized_message  # noqa: PLC0415 - only for display
+    from .wording import shorten  # noqa: PLC0415 - likewise
 
     facts = {"condition": shorten(condition, 60)}
     if parse_condition(condition).is_readable:
