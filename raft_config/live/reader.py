@@ -109,12 +109,12 @@ class Reader:
         loaded = current()
         # Inlined from `_value_in` for speed, because templates read this way.
         if name in loaded.values:
-            return loaded.copy_of(name, loaded.for_visitor[name])
+            return loaded.copy_of(loaded.for_visitor[name])
         return self._value_in(loaded, name)
 
     def _value_in(self, loaded: Loaded, name: str) -> Any:
         if name in loaded.values:
-            return loaded.copy_of(name, loaded.for_visitor[name])
+            return loaded.copy_of(loaded.for_visitor[name])
         if name in declared():  # declared after this version was pinned
             return own(declared()[name].default)
         raise KeyError(_unknown_setting_message(name))

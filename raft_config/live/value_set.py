@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Any, Final
 
 from django.utils.functional import Promise
@@ -22,6 +23,7 @@ from .visitors import current_visitor, value_without_visitor
 _count_reads: Callable[[str, Conditional, str], Conditional] = hook("count_reads")
 
 _CONTAINERS: Final = (list, dict)
+_COPIED: Final = (list, dict, tuple, Promise)
 
 
 class ValuesForVisitor(dict[str, Any]):
@@ -63,8 +65,8 @@ class Loaded:
     """The settings that are switched off, each with the value that resuming restores."""
     for_visitor: Mapping[str, Any] = field(init=False)
     """Like `values`, but conditional settings resolve to the current visitor's value."""
-    _is_flat: dict[str, bool] = field(init=False, default_factory=dict)
-    """For each list or dict that was read: whether a shallow copy is enough for all its values."""
+    _copiers: dict[int, tuple[Any, Callable[[], Any]]] = field(init=False, default_factory=dict)
+    """By id, each list or dict that was read, and its copier. Holding it keeps the id unique."""
 
     def __post_init__(self) -> None:
         conditionals = {name: self.as_read(name, value) for name, value in self.conditional.items()}
@@ -81,15 +83,14 @@ class Loaded:
         """Whether a secret uses its default because this process cannot decrypt it."""
         return any(isinstance(error, DecryptionError) for error in self.unreadable.values())
 
-    def copy_of(self, name: str, value: Any) -> Any:
-        """Copy a value of this setting, so that the caller can mutate it safely."""
+    def copy_of(self, value: Any) -> Any:
+        """Copy one of these values, or that of a rule, so that the caller can mutate it safely."""
         if not isinstance(value, _CONTAINERS):
             return value
-        if name not in self._is_flat:
-            cases = self.conditional[name].cases if name in self.conditional else ()
-            values = [self.values[name], *(case for _condition, case in cases)]
-            self._is_flat[name] = all(map(_is_flat, values))
-        return value.copy() if self._is_flat[name] else own(value)
+        if id(value) not in self._copiers:
+            self._copiers[id(value)] = (value, _copier(value))
+        _value, copy = self._copiers[id(value)]
+        return copy()
 
     def as_read(self, name: str, conditional: Conditional) -> Conditional:
         """Return the conditions for requests to use, wrapped to count reads if a guard needs it."""
@@ -147,11 +148,29 @@ class Loaded:
         return 0 if stored is None else stored.index
 
 
-def _is_flat(value: Any) -> bool:
-    """Whether `own` would keep all items of the value as they are."""
-    if type(value) not in _CONTAINERS:
-        return value is None
-    item_types = set(map(type, value))
+def _copier(value: Any) -> Callable[[], Any]:
+    """Return a function that copies like `own`, but visits only the items that need a copy."""
+    if isinstance(value, Promise):
+        return partial(str, value)  # in the language of each read
+    shallow: Any
+    items: Iterable[tuple[Any, Any]]
     if isinstance(value, dict):
-        item_types.update(map(type, value.values()))
-    return not any(issubclass(item_type, (list, dict, tuple, Promise)) for item_type in item_types)
+        if any(isinstance(key, Promise) for key in value):
+            return partial(own, value)
+        shallow = dict(value)
+        items = value.items()
+    else:
+        shallow = list(value)
+        items = enumerate(value)
+    copy_shallow: Callable[[], Any] = shallow.copy
+    inner_copiers = [(key, _copier(item)) for key, item in items if isinstance(item, _COPIED)]
+    if not inner_copiers:
+        return copy_shallow
+
+    def copy_nested() -> Any:
+        copy = copy_shallow()
+        for key, copy_inner in inner_copiers:
+            copy[key] = copy_inner()
+        return copy
+
+    return copy_nested

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import sys
 import time
 import timeit
@@ -11,6 +12,8 @@ from datetime import timedelta
 import pytest
 from django.db import connection
 from django.test.utils import CaptureQueriesContext
+from django.utils import translation
+from django.utils.translation import gettext_lazy
 
 from raft_config import Conditional, config
 from raft_config.conf import get_config
@@ -133,6 +136,31 @@ def test_flat_value_is_read_about_as_fast_as_it_is_copied(node, settings, value)
 
     assert value == config.IDS
     assert seconds(lambda: config.IDS) <= 5 * seconds(value.copy) + CLOCK_RESOLUTION
+
+
+def test_nested_value_is_read_faster_than_it_is_parsed(node, settings):
+    limits = {f"limit {number}": number for number in range(30)}
+    plans = {f"plan {number}": {"limits": limits, "tags": ["a"]} for number in range(10)}
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"PLANS": Setting(plans)}}
+    text = json.dumps(plans)
+
+    def seconds(read):
+        return min(timeit.repeat(read, timer=time.thread_time, number=10, repeat=7))
+
+    mine = config.PLANS
+    mine["plan 0"]["limits"].clear()
+    assert len(mine["plan 1"]["limits"]) == 30
+    assert json.loads(text) == config.PLANS
+    assert seconds(lambda: config.PLANS) <= seconds(lambda: json.loads(text)) + CLOCK_RESOLUTION
+
+
+def test_nested_default_is_translated_at_each_read(node, settings):
+    yes = gettext_lazy("Yes")
+    menu = Setting({"items": [(yes, 1)], "keys": {yes: []}})
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"MENU": menu}}
+    assert json.dumps(config.MENU) == '{"items": [["Yes", 1]], "keys": {"Yes": []}}'
+    with translation.override("de"):
+        assert config.MENU == {"items": [["Ja", 1]], "keys": {"Ja": []}}
 
 
 # -- the names
