@@ -12,17 +12,19 @@ import threading
 from collections.abc import Iterator, Mapping
 from concurrent.futures import Executor
 from contextlib import contextmanager
-from contextvars import copy_context
+from contextvars import Context, copy_context
 from functools import cache
 from importlib import import_module
 from traceback import walk_stack
 from types import FrameType, SimpleNamespace
 from typing import TYPE_CHECKING, Any, Final
 
+from asgiref.sync import AsyncToSync, SyncToAsync
 from django.apps import apps
 from django.conf import settings  # noqa: TID251 - before tests change them
 from django.db import connections
 from django.utils.functional import empty
+from django.utils.module_loading import import_string
 
 if TYPE_CHECKING:
     from django.core.mail import EmailMessage
@@ -190,6 +192,61 @@ def project_context_values() -> list[object]:
         elif not variable.name.startswith(("raft_config", "deadlock_context")):
             values.append(value)
     return values
+
+
+def has_own_sync_thread() -> bool:
+    """False if `sync_to_async` would use the one thread that the whole process shares."""
+    is_called_from_sync = getattr(AsyncToSync.executors, "current", None) is not None
+    return is_called_from_sync or SyncToAsync.thread_sensitive_context.get(None) is not None
+
+
+@contextmanager
+def apart_from_event_loop() -> Iterator[None]:
+    """Within `sync_to_async`, make `async_to_sync` start a new loop, and not use the caller's."""
+    loop = getattr(SyncToAsync.threadlocal, "main_event_loop", None)
+    SyncToAsync.threadlocal.main_event_loop = None
+    try:
+        yield
+    finally:
+        SyncToAsync.threadlocal.main_event_loop = loop
+
+
+def adopt_context(context: Context) -> None:
+    """Take over another thread's context variables and `Local`s, as after `await sync_to_async`."""
+    sys.modules["asgiref.sync"]._restore_context(context)  # noqa: SLF001
+
+
+def reuse_awaited_user(request: Any) -> None:
+    """Let `request.user` use the user that `request.auser()` has loaded; Django would query again.
+
+    A backend with its own `get_user` or `aget_user` is left alone, because the two may differ.
+    """
+    attributes = getattr(request, "__dict__", {})
+    if "_acached_user" not in attributes or "_cached_user" in attributes:
+        return
+    from django.contrib.auth import BACKEND_SESSION_KEY, backends  # noqa: PLC0415 - needs the app
+
+    session_attributes = getattr(attributes.get("session"), "__dict__", {})
+    session = loaded_session(session_attributes) or {}
+    path = session.get(BACKEND_SESSION_KEY)
+    if path not in settings.AUTHENTICATION_BACKENDS:
+        return
+    backend = import_string(path)
+    for method in ("get_user", "aget_user"):
+        if getattr(backend, method, None) is not getattr(backends.ModelBackend, method):
+            return
+    attributes["_cached_user"] = attributes["_acached_user"]
+
+
+def is_user_at_hand(lazy_user: Any, request: Any) -> bool:
+    """Whether this is Django's own `request.user`, and it has no session or user left to load."""
+    load = vars(lazy_user).get("_setupfunc")
+    if getattr(load, "__module__", "") != "django.contrib.auth.middleware":
+        return False
+    if hasattr(request, "_cached_user"):
+        return True
+    session = getattr(request, "session", None)
+    return getattr(session, "session_key", "") is None
 
 
 def is_awaited_by_cache(request: HttpRequest) -> bool:

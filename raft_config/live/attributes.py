@@ -3,40 +3,37 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, KeysView, Mapping, ValuesView
-from functools import partial
-from typing import Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final
 
-from django.core.exceptions import ImproperlyConfigured, SynchronousOnlyOperation
-from django.db import DEFAULT_DB_ALIAS
+from django.core.exceptions import ImproperlyConfigured
 from django.db.models import Manager, QuerySet
 from django.utils.functional import LazyObject, Promise
 
 from .. import schema
-from ..compat import lazy_target
+from ..compat import is_user_at_hand, lazy_target, reuse_awaited_user
 from ..conf import name_of
-from ..process.queries import query_for_coroutine
 from ..schema.conditions.conditional import NODE
 
-Result = TypeVar("Result")
+if TYPE_CHECKING:
+    from .hand_over import Lookups
+
+_LAZY_COLLECTIONS: Final = (QuerySet, Iterator, KeysView, ValuesView, range)
 
 
-def query(function: Callable[..., Result], *arguments: Any) -> Result:
-    """Call a function that may query the database.
+def new_lookups(*, in_request: bool = False) -> Lookups:
+    from .hand_over import Lookups  # noqa: PLC0415 - only needed with conditions
 
-    In a coroutine, Django forbids that, so the function runs in a thread instead.
-    """
-    try:
-        return function(*arguments)
-    except SynchronousOnlyOperation:
-        return query_for_coroutine(DEFAULT_DB_ALIAS, partial(function, *arguments))
+    return Lookups(in_request=in_request)
 
 
-def attributes_from(function: object, key: str, subject: object) -> dict[str, Any]:
+def attributes_from(
+    function: object, key: str, subject: object, lookups: Lookups
+) -> dict[str, Any]:
     """Return the attributes that the function in RAFT_CONFIG[key] gives for a request or user."""
     if function is None or subject is None:
         return {}
     get_attributes = schema.callables.load_callable(function, name_of(key))
-    return lower_names(get_attributes(subject))
+    return lookups.call(lambda: lower_names(get_attributes(subject)))
 
 
 def lower_names(attributes: Mapping[str, Any]) -> dict[str, Any]:
@@ -44,15 +41,23 @@ def lower_names(attributes: Mapping[str, Any]) -> dict[str, Any]:
     return {name.lower(): value for name, value in attributes.items()}
 
 
-def evaluated(attribute: Any) -> Any:
+def evaluated(attribute: Any, lookups: Lookups) -> Any:
     """Evaluate an attribute that the project supplied as a callable, query or lazy object."""
+    # `isinstance` would evaluate a lazy object.
+    is_lazy = issubclass(type(attribute), (LazyObject, Manager, Promise, *_LAZY_COLLECTIONS))
+    if is_lazy or callable(attribute):
+        return lookups.call(_evaluate, attribute)
+    return attribute
+
+
+def _evaluate(attribute: Any) -> Any:
     if callable(attribute) and not isinstance(attribute, Manager):
         attribute = attribute()
     if isinstance(attribute, LazyObject):
         attribute = lazy_target(attribute, evaluates=True)
     if isinstance(attribute, Manager):
         attribute = attribute.all()
-    if isinstance(attribute, (QuerySet, Iterator, KeysView, ValuesView, range)):
+    if isinstance(attribute, _LAZY_COLLECTIONS):
         return list(attribute)
     return str(attribute) if isinstance(attribute, Promise) else attribute
 
@@ -75,6 +80,26 @@ def user_model() -> Any:
         return None
 
 
+def is_logged_in(user: Any, request: Any, lookups: Lookups) -> bool:
+    """Whether the user is authenticated. A lazy user is loaded."""
+    if issubclass(type(user), LazyObject) and lazy_target(user, evaluates=False) is None:
+        reuse_awaited_user(request)
+        if not is_user_at_hand(user, request):
+            return lookups.call(_is_authenticated, user)
+    return lookups.try_here_first(_is_authenticated, user)
+
+
+def user_attribute(name: str, user: Any, lookups: Lookups) -> Any:
+    """One of the `USER_ATTRIBUTES`. `user` is None for an anonymous visitor."""
+    if name == "group" and user is not None:
+        return lookups.call(_groups, user)
+    return lookups.try_here_first(USER_ATTRIBUTES[name], user)  # a field may be deferred
+
+
+def _is_authenticated(user: Any) -> bool:
+    return bool(getattr(user, "is_authenticated", False))
+
+
 def _username(user: Any) -> Any:
     """None only for an anonymous visitor; "" for a user without a name."""
     if user is None:
@@ -86,7 +111,7 @@ def _username(user: Any) -> Any:
 def _groups(user: Any) -> list[str]:
     if getattr(user, "pk", None) is None or not hasattr(user, "groups"):
         return []
-    return query(lambda: list(user.groups.values_list("name", flat=True)))
+    return list(user.groups.values_list("name", flat=True))
 
 
 USER_ATTRIBUTES: Final[Mapping[str, Callable[[Any], Any]]] = {

@@ -25,7 +25,7 @@ from django.http.request import split_domain_port
 from django.utils.functional import LazyObject, cached_property
 from django.utils.translation import get_language
 
-from ..compat import authenticate, django_request, is_api_request
+from ..compat import authenticate, django_request, is_api_request, reuse_awaited_user
 from ..conf import get_config, name_of
 from ..conf.problem_log import OngoingProblems
 from ..exceptions import ConfigurationError
@@ -35,16 +35,18 @@ from ..schema.resolution import declared_salt
 from .attributes import (
     ATTRIBUTES,
     USER_ATTRIBUTES,
-    Result,
     attributes_from,
     evaluated,
+    is_logged_in,
     language_spellings,
     lower_names,
-    query,
+    new_lookups,
+    user_attribute,
 )
 
 if TYPE_CHECKING:
     from .change_detection import Fingerprint
+    from .hand_over import Lookups, Result
 
 logger = logging.getLogger("raft_config")
 
@@ -166,7 +168,7 @@ class Visitor:
         if name == "language":
             return language_spellings(str(self._known.get(name) or get_language() or ""))
         if name in self._known:
-            value = query(evaluated, self._known[name])
+            value = evaluated(self._known[name], self._lookups)
             self._known[name] = value
             return value
         if name == "site":
@@ -202,9 +204,9 @@ class Visitor:
             if is_only_named:
                 self.unavailable |= {name}
             if name != "group":
-                return USER_ATTRIBUTES[name](self._logged_in)
+                return user_attribute(name, self._logged_in, self._lookups)
             if self._groups is None:
-                self._groups = USER_ATTRIBUTES[name](self._logged_in)
+                self._groups = user_attribute(name, self._logged_in, self._lookups)
             return self._groups
         if name == WAFFLE_COOKIE:
             self.was_identified = True
@@ -217,7 +219,7 @@ class Visitor:
         if name == NODE and is_node_built_in():
             return get_config().node_id
         self._uses_project = True
-        attributes = query(self._project_attributes)
+        attributes = self._project_attributes()
         if (
             name not in attributes
             and self._request is None
@@ -227,7 +229,18 @@ class Visitor:
         attribute = attributes.get(name)
         if type(attribute) in _PLAIN_TYPES:  # for speed
             return attribute
-        return self.nested().call(query, evaluated, attribute)
+        return self.nested().call(evaluated, attribute, self._lookups)
+
+    @property
+    def _lookups(self) -> Lookups:
+        served = self.served()
+        if served is None or served.is_answered:
+            return self._lookups_outside_request
+        return served.request_lookups
+
+    @cached_property
+    def _lookups_outside_request(self) -> Lookups:
+        return new_lookups()
 
     @property
     def _user(self) -> Any:
@@ -240,7 +253,7 @@ class Visitor:
     def _logged_in(self) -> Any:
         """The user; None for an anonymous one."""
         user = self._user
-        return user if query(getattr, user, "is_authenticated", False) else None  # noqa: FBT003
+        return user if is_logged_in(user, self._request, self._lookups) else None
 
     @property
     def visitor_id(self) -> str:
@@ -269,7 +282,8 @@ class Visitor:
 
             # Without SITE_ID, a site is only found for a request, and for a host that has one.
             with suppress(ImproperlyConfigured, Site.DoesNotExist):
-                return [query(lambda: Site.objects.get_current(self._request)).domain]
+                site = self._lookups.try_here_first(Site.objects.get_current, self._request)
+                return [site.domain]
         if self._request is None:
             self.unavailable |= {"site"}
             return []
@@ -301,9 +315,12 @@ class Visitor:
         from .api_requests import with_api_attributes  # noqa: PLC0415 - few sites need it
 
         config = get_config()
-        attributes = attributes_from(config.context, "CONTEXT", with_api_attributes(self._request))
+        reuse_awaited_user(self._request)
+        request = with_api_attributes(self._request)
+        attributes = attributes_from(config.context, "CONTEXT", request, self._lookups)
         if config.user_context is not None:
-            attributes |= attributes_from(config.user_context, "USER_CONTEXT", self._logged_in)
+            user = self._logged_in
+            attributes |= attributes_from(config.user_context, "USER_CONTEXT", user, self._lookups)
         return attributes
 
 
@@ -392,6 +409,10 @@ class RequestVisitor(Visitor):
     def request(self) -> HttpRequest | None:
         return self._request
 
+    @cached_property
+    def request_lookups(self) -> Lookups:
+        return new_lookups(in_request=True)
+
     def has_sent(self, request: Any) -> bool:
         """Whether `request` is this visitor's request, or a DRF request that wraps it."""
         return self._request is (django_request(request) if is_api_request(request) else request)
@@ -428,7 +449,7 @@ def examples_from(function: object, key: str, example: object) -> dict[str, Any]
     """Like `attributes_from`, but None if the function fails for this example."""
     try:
         with for_everybody():
-            return query(attributes_from, function, key, example)
+            return attributes_from(function, key, example, new_lookups())
     except ConfigurationError:
         raise
     except Exception:

@@ -11,15 +11,9 @@ the app has started needs none of the three: it runs plain queries within `own_c
 
 from __future__ import annotations
 
-import asyncio
 import math
 from collections.abc import Callable
-from contextlib import closing
-from contextvars import copy_context
-from functools import partial
 from typing import TypeVar
-
-from asgiref.sync import sync_to_async
 
 from ..conf import RaftConfig
 from .connections import own_connection, own_connections
@@ -68,29 +62,6 @@ def query_in_thread(
     limit = math.inf if seconds is None else seconds
     wait(call.done, limit)
     return _result(call, alias, limit)
-
-
-def query_for_coroutine(alias: str, query: Callable[[], Result]) -> Result:
-    """Like `query_in_thread`, but the query sees the caller's context variables and `Local`s.
-
-    Only asgiref's adapters carry a `Local` to another thread. They need an event loop, and the
-    caller's is blocked by this call, so another one is started. Raises RuntimeError if no thread
-    can be started.
-    """
-    call = Call(partial(_run_through_asgiref, own_connections(alias)(query)))
-    start_thread("raft-query", copy_context().run, call)
-    wait(call.done, THREAD_SECONDS)
-    return _result(call, alias, THREAD_SECONDS)
-
-
-def _run_through_asgiref(query: Callable[[], Result]) -> Result:
-    call = Call(query)  # it catches errors: a StopIteration would keep the loop waiting
-    # Not thread-sensitive: the request's thread may be waiting for the blocked loop.
-    async_call = sync_to_async(call, thread_sensitive=False)
-    # Not `asyncio.run`, which leaves the loop open once nest_asyncio has patched it.
-    with closing(asyncio.new_event_loop()) as loop:
-        loop.run_until_complete(async_call())
-    return call.result()
 
 
 def _result(call: Call[Result], alias: str, seconds: float) -> Result:

@@ -18,7 +18,8 @@ from typing import Any, Final
 from django.utils.translation import gettext as _
 
 from ..live.attribute_checks import example_attributes
-from ..live.attributes import ATTRIBUTES, evaluated, query
+from ..live.attributes import ATTRIBUTES, evaluated
+from ..live.hand_over import Lookups
 from ..live.visitors import for_everybody
 from ..schema.conditions import Clause
 from ..schema.conditions.comparisons import is_in_order, is_time
@@ -52,7 +53,7 @@ def type_warnings(clauses: Collection[Clause]) -> Iterator[str]:
 def _evaluated_or_none(name: str, example: Any) -> Any:
     try:
         with for_everybody():
-            return query(evaluated, example)
+            return evaluated(example, Lookups())
     except Exception:
         logger.info("The attribute %s needs a real visitor", name, exc_info=True)
         return None

@@ -85,6 +85,18 @@ async def for_ada(request):
     return HttpResponse(config.context(user=ada).MAX_ITEMS)
 
 urlpatterns = [path("", lambda request: HttpResponse(config.MAX_ITEMS)), path("ada", for_ada)]
+
+async def for_first_user(request):  # it has no connection when it reads
+    return HttpResponse(config.context(user=User(pk=1)).MAX_ITEMS)
+
+async def hold_connection(request):
+    await User.objects.acount()
+    say("holding")
+    while not os.path.exists("release"):
+        await asyncio.sleep(0.01)
+    return HttpResponse()
+
+urlpatterns += [path("first", for_first_user), path("hold", hold_connection)]
 """
 
 SERVER = """
@@ -258,6 +270,12 @@ def test_async_views_that_hold_the_whole_pool_get_their_values(site):
     url = site.serve("uvicorn", POOL="yes")
     with ThreadPoolExecutor(2) as pool:
         assert list(pool.map(get, [f"{url}ada"] * 2)) == ["500", "500"]
+        pool.map(get, [f"{url}hold"] * 2)
+        try:
+            until(lambda: len(site.times("holding")) == 2)
+            assert get(f"{url}first") == "500"
+        finally:
+            (site.folder / "release").touch()
 
 
 def test_replica_is_never_asked_once_the_router_is_listed(site):
@@ -309,3 +327,19 @@ for name in ("bakery", "florist", "bakery"):
 """
     said = site.python(VALUE_OF_TENANT + pages).splitlines()
     assert [line for line in said if line.startswith("page")] == ["page 50", "page 20", "page 50"]
+
+    async_pages = """
+from django.contrib.auth.models import User
+from django.test import Client
+from django_tenants.utils import schema_context
+from raft_config import Conditional, config
+from raft_config.live import hand_over
+hand_over.BUSY_SECONDS = 60  # the machine may be slow
+config.MAX_ITEMS = Conditional(20, {"group is beta": 500})
+with schema_context("bakery"):
+    User.objects.create(username="ada").groups.create(name="beta")
+for name in ("bakery", "florist"):
+    print("page", Client().get("/first", headers={"host": name}).text)
+"""
+    said = site.python(async_pages).splitlines()
+    assert [line for line in said if line.startswith("page")] == ["page 500", "page 20"]

@@ -1,0 +1,199 @@
+"""Looks up a visitor's attributes for a coroutine, where Django forbids queries.
+
+`config.NAME` cannot be awaited, so the lookup is handed to a thread, and the event loop waits.
+If possible, that is the request's own sync thread, where Django runs the view's queries too. The
+lookup then has the request's connection, with a test's transaction or a tenant's schema.
+
+Nothing in that thread may wait for the blocked loop. So a lookup
+
+- never asks a pool for a connection, because suspended requests may hold all of them;
+- moves to a new thread if the request's thread is busy with another call;
+- gets a new event loop if it calls `async_to_sync`.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import threading
+from collections.abc import Callable, Coroutine, Iterator
+from concurrent.futures import Executor, Future
+from contextlib import ExitStack, closing, contextmanager, suppress
+from contextvars import Context, copy_context
+from functools import partial
+from typing import Any, Final, TypeVar
+
+from asgiref.sync import sync_to_async
+from django.core.exceptions import SynchronousOnlyOperation
+from django.db import DEFAULT_DB_ALIAS, connections
+
+from ..compat import adopt_context, apart_from_event_loop, has_own_sync_thread, is_under_test
+from ..process.connections import has_pool, own_connection, own_connections
+from ..process.threads import Call, has_green_threads, start_thread, wait
+
+LOOKUP_SECONDS: Final = 2.0
+"""How long the event loop waits for a lookup."""
+
+AFTER_TIMEOUT_SECONDS: Final = 0.1
+"""The same after a timeout in this request, or each flag of a page would stop the loop again."""
+
+BUSY_SECONDS: Final = 0.05
+"""The request's thread counts as busy if it has not begun a lookup by then."""
+
+Result = TypeVar("Result")
+
+
+class Lookups:
+    """Calls functions that may query the database, from sync code or from a coroutine.
+
+    Each request has one instance. Outside a request, a coroutine's lookup gets a new thread and
+    connection, because Django would never close or renew a connection in the sync thread.
+    """
+
+    def __init__(self, *, in_request: bool = False) -> None:
+        self._in_request = in_request
+        self._has_timed_out = False
+        self._last_turn: threading.Event | None = None
+        """Set when the request's thread gets to the last lookup, even a withdrawn one."""
+
+    def call(self, function: Callable[..., Result], *arguments: Any) -> Result:
+        """Call the function where it may query. Raises its errors, or TimeoutError."""
+        if not _needs_thread():
+            return function(*arguments)
+        try:
+            return self._hand_over(partial(function, *arguments))
+        except (AttributeError, RuntimeError) as error:
+            if not _is_tied_to_event_loop(error):
+                raise
+            return function(*arguments)
+
+    def try_here_first(self, function: Callable[..., Result], *arguments: Any) -> Result:
+        """Like `call`, but faster for a function that rarely queries.
+
+        Not for the project's functions: they may catch Django's refusal, and return a wrong result.
+        """
+        try:
+            return function(*arguments)
+        except SynchronousOnlyOperation:
+            return self.call(function, *arguments)
+
+    def _hand_over(self, function: Callable[[], Result]) -> Result:
+        def look_up() -> tuple[Result, Context | None]:
+            before = copy_context()
+            with apart_from_event_loop():
+                result = function()
+            return result, _context_if_changed(before)
+
+        result, changed_context = self._in_thread(look_up)
+        if changed_context is not None:  # as when CONTEXT activates a time zone
+            adopt_context(changed_context)
+        return result
+
+    def _in_thread(self, function: Callable[[], Result]) -> Result:
+        if self._may_use_sync_thread():
+            with suppress(_ThreadUnavailableError):
+                return self._in_sync_thread(function)
+        return self._in_new_thread(function)
+
+    def _may_use_sync_thread(self) -> bool:
+        if self._last_turn is not None and not self._last_turn.is_set():
+            return False
+        return (self._in_request or is_under_test()) and has_own_sync_thread()
+
+    def _in_sync_thread(self, function: Callable[[], Result]) -> Result:
+        call = Call(_without_asking_pools()(function))
+        claim = threading.Lock()  # the thread takes it to begin the call, or we do to withdraw it
+        turn = threading.Event()
+        self._last_turn = turn
+
+        def call_unless_withdrawn() -> None:
+            is_claimed = claim.acquire(blocking=False)
+            turn.set()
+            if is_claimed:
+                call()
+
+        with closing(sync_to_async(call_unless_withdrawn)()) as coroutine:
+            try:
+                _submit(coroutine)
+            except RuntimeError as error:  # the sync thread has ended, or runs this very loop
+                raise _ThreadUnavailableError from error
+            # No other thread sees a test's data, and a test must pass on a slow machine too.
+            wait(call.done, LOOKUP_SECONDS if is_under_test() else BUSY_SECONDS)
+            if claim.acquire(blocking=False):
+                raise _ThreadUnavailableError
+            return self._wait_for(call)
+
+    def _in_new_thread(self, function: Callable[[], Result]) -> Result:
+        call = Call(own_connections(DEFAULT_DB_ALIAS)(function))
+        executor: Any = _NewThread()  # asgiref's annotation asks for a ThreadPoolExecutor
+        async_call = sync_to_async(call.__call__, thread_sensitive=False, executor=executor)
+        with closing(async_call()) as coroutine:
+            _submit(coroutine)
+            return self._wait_for(call)
+
+    def _wait_for(self, call: Call[Result]) -> Result:
+        seconds = AFTER_TIMEOUT_SECONDS if self._has_timed_out else LOOKUP_SECONDS
+        wait(call.done, seconds)
+        if not call.done.is_set():
+            self._has_timed_out = self._in_request  # any other instance may live for days
+            raise TimeoutError(
+                f"Looking up the visitor took more than {seconds:g} s, while the event loop "
+                f'waited. To wait longer without blocking it, use `await config.aread("NAME")`.'
+            )
+        return call.result()
+
+
+class _ThreadUnavailableError(Exception):
+    """The sync thread has not begun the lookup, and never will."""
+
+
+class _NewThread(Executor):
+    """Makes each call in a daemon thread, so that a hanging query cannot keep the process alive."""
+
+    def submit(self, function: Callable[..., Any], /, *args: Any, **options: Any) -> Future[Any]:
+        future: Future[Any] = Future()
+        start_thread("raft-query", lambda: future.set_result(function(*args, **options)))
+        return future
+
+
+def _submit(coroutine: Coroutine[Any, Any, None]) -> None:
+    """Run a coroutine of `sync_to_async` up to its `await`, by when it has submitted the call.
+
+    Only asgiref knows the request's thread, and can carry a `Local` to another thread.
+    """
+    with suppress(StopIteration):  # the call has finished already
+        coroutine.send(None)
+
+
+def _context_if_changed(before: Context) -> Context | None:
+    after = copy_context()
+    has_changed = any(before.get(variable) is not value for variable, value in after.items())
+    return after if has_changed else None
+
+
+def _needs_thread() -> bool:
+    """Whether Django would refuse a query here, and allow it in another thread."""
+    try:
+        asyncio.get_running_loop()
+    except RuntimeError:
+        return False
+    if os.environ.get("DJANGO_ALLOW_ASYNC_UNSAFE"):
+        return False
+    return not has_green_threads()  # all of them see the running loop
+
+
+def _is_tied_to_event_loop(error: Exception) -> bool:
+    """Whether a function failed because it uses the loop, or a `threading.local` of its thread."""
+    if isinstance(error, AttributeError):
+        return issubclass(type(error.obj), threading.local)
+    return "event loop" in str(error)  # asyncio has no class for this error
+
+
+@contextmanager
+def _without_asking_pools() -> Iterator[None]:
+    """Use a connection of our own for each pool from which this thread holds none."""
+    with ExitStack() as stack:
+        for alias, entry in connections.settings.items():
+            if has_pool(entry) and connections[alias].connection is None:
+                stack.enter_context(own_connection(alias))
+        yield
