@@ -7,6 +7,7 @@ from django.contrib.auth.models import Group, User
 from raft_config import Conditional, config, history, rollouts
 from raft_config.live.cache import latest
 from raft_config.schema import Setting
+from tests.upgrade.later_release import NEW_COMPARISON, PAYMENTS, store, stored, value
 
 from .test_admin import LIST
 from .test_inputs import declare, site, visit  # noqa: F401 - fixtures
@@ -196,3 +197,14 @@ def test_new_rule_stays_above_those_of_a_rollout_which_goes_on(visit, declare, a
     assert "The new value stays, without a guard, for staff and 5 %." in ada.text()
     ada.press("Take back the roll-out of CHECKOUT instead")
     assert latest().conditional["CHECKOUT"].cases == (exception,)
+
+
+def test_rules_that_cannot_be_read_are_kept_when_another_is_added(visit, declare):
+    declare(PAYMENTS=PAYMENTS)
+    rules = [["staff", "wallet", "a label"], [NEW_COMPARISON, "cash"], {"segment": 7}]
+    store({"PAYMENTS": value(*rules)})
+    ada = visit()
+    ada.edit("name=PAYMENTS")
+    add_rule(ada, "Superuser").get_by_label("Value").select_option("card")
+    ada.press("Save")
+    assert stored("PAYMENTS") == value(*rules, ["superuser", "card"])

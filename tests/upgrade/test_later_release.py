@@ -507,6 +507,7 @@ def test_rows_that_a_later_release_has_written_into_this_database(editor, declar
     assert "made by a later release" in editor.text(f"{LIST}requests/{number}/")
     with pytest.raises(StaleRequestError, match="made by a later release"):
         approvals.approve(number, user=admin_user)
+    approvals.decline(number, user=admin_user, comment="Unknown")
     editor.get(f"{SCHEDULES}{schedule_id}/cancel/")
     page = editor.send(f"{SCHEDULES}{schedule_id}/edit/", 200, KEY="card")
     assert "cannot be edited" in text_of(page)
