@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
-from ..schema import MASK, own, setting_of
+from ..schema import MASK, Conditional, own, setting_of
 from ..schema.formatting import written_text
 from ..schema.masking import revealing_unknown
+from ..schema.strict_json import UnreadableValue
 from ..state_machine import Record, inner_texts, is_off
 
 
@@ -18,7 +19,7 @@ def decode(name: str, text: str | None) -> Any:
     result is what everybody gets meanwhile.
 
     A secret is masked as "********". So is the value of a setting that was removed, or whose type
-    no longer fits, because it may have been a secret.
+    no longer fits, because it may have been a secret; and a rule's value that cannot be read.
     """
     setting = setting_of(name)
     if setting is None or setting.is_secret:
@@ -26,7 +27,14 @@ def decode(name: str, text: str | None) -> Any:
     if text is None:
         return own(setting.default)
     with revealing_unknown(is_allowed=False):
-        return written_text(name, text, lambda _setting, value: own(value))
+        return written_text(name, text, lambda _setting, value: _for_programs(value))
+
+
+def _for_programs(value: Any) -> Any:
+    if isinstance(value, Conditional):
+        cases = [(condition, _for_programs(case)) for condition, case in value.cases]
+        return replace(value, when=cases)
+    return MASK if isinstance(value, UnreadableValue) else own(value)
 
 
 @dataclass(frozen=True, slots=True)

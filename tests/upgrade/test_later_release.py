@@ -186,6 +186,11 @@ def test_rules_that_may_have_held_passwords_are_masked(editor):
     assert "hunter" not in editor.text(f"{API}NEW_MEMBER/")
 
 
+def test_the_history_gives_programs_a_mask_for_an_unreadable_rule():
+    decoded = history.decode("NEW_MEMBER", encoded(RULES["NEW_MEMBER"]))
+    assert decoded.cases == (("staff", "********"), ("user is bob", Payments.card))
+
+
 def read_everywhere(editor, index, names):
     """Open the pages about all settings, and those about `names`. Each must succeed."""
     urls = [
@@ -208,6 +213,7 @@ def read_everywhere(editor, index, names):
         urls += [f"{API}{name}/{path}" for path in ("explain/", "timeline/")]
         assert editor.client.get(f"{API}{name}/rollout/").status_code in (200, 404)
         run("timeline", name)
+        config.explain(name)
     for url in urls:
         assert editor.client.get(url, follow=True).status_code == 200, url
     flags = editor.client.post("/ofrep/v1/evaluate/flags", {"context": {}}, "application/json")

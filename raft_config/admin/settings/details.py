@@ -9,6 +9,7 @@ from functools import cached_property
 from typing import Any, Final
 
 from django.http import HttpRequest
+from django.utils.html import format_html
 from django.utils.safestring import SafeString
 from django.utils.translation import gettext as _
 
@@ -149,8 +150,10 @@ class SettingDetails:
         if self.is_fixed:
             text = _("The environment variable %s fixes the value, so it cannot be changed here.")
             return text % str(self.setting.env)
+        if problem := self.problem:
+            return format_html('<span class="raft-unreadable">{}</span>', problem)
         if self.state.index:
-            return self.problem or _("Changed from the default")
+            return _("Changed from the default")
         return _("The default in the code")
 
 
