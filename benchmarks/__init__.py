@@ -4,6 +4,7 @@ python -m benchmarks                  all of them
 python -m benchmarks.start            the start of Django with the app, and without
 python -m benchmarks.read             reading a setting, beside other libraries
 python -m benchmarks.conditions       settings with conditions, beside django-waffle and OpenFeature
+python -m benchmarks.page             a sync and an async page, beside django-constance with waffle
 python -m benchmarks.one_node         changing one without peers, beside django-constance
 python -m benchmarks.writes           changing one on three nodes, beside etcd
 python -m benchmarks.beside           throughput, linearizable reads and failover, beside etcd

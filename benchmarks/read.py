@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import argparse
 import asyncio
+import json
 import shutil
 import socket
 import statistics
@@ -28,6 +29,15 @@ LONG_VALUES = {
     "LONG_LIST": list(range(10_000, 20_000)),
     "LONG_DICT": {f"key {number}": number for number in range(10_000)},
 }
+PLANS = {
+    f"plan {number}": {
+        "title": f"The plan number {number}",
+        "prices": {"EUR": 10.5 * number, "USD": 12.5 * number, "CHF": 9.5 * number},
+        "limits": {f"limit {limit}": 100 * limit for limit in range(8)},
+        "features": [f"feature {feature}" for feature in range(10)],
+    }
+    for number in range(8)
+}
 SECONDS_PER_ROUND = 0.2
 HOST = "127.0.0.1"
 
@@ -39,14 +49,16 @@ def main() -> None:
     parser.add_argument("--changes", type=int, default=100)
     options = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="raft-config-bench-") as folder, redis() as port:
+        large_values = {**LONG_VALUES, "PLANS": PLANS}
         set_up(
             Path(folder),
-            {**DECLARATIONS, **{name: (value, "") for name, value in LONG_VALUES.items()}},
+            {**DECLARATIONS, **{name: (value, "") for name, value in large_values.items()}},
             PLAIN="value",
             CONSTANCE_REDIS_CONNECTION=f"redis://{HOST}:{port}/0",
         )
         print_costs(options.rounds, with_redis=port is not None)
         print_long_values(options.rounds)
+        print_nested_value(options.rounds)
         print_queries()
     print_delay(options.changes)
 
@@ -106,6 +118,20 @@ def print_long_values(rounds: int) -> None:
         median = statistics.median(reading for reading, _copying in times)
         ratio = statistics.median(reading / copying for reading, copying in times)
         print(f"{f'config.{name}':46} {median:9.0f} ns {ratio:9.2f}")
+
+
+def print_nested_value(rounds: int) -> None:
+    """The processor time to read a table of plans, and its ratio to that of parsing it."""
+    from raft_config import config  # noqa: PLC0415 - Django is set up by now
+
+    config.set("PLANS", PLANS)
+    text = json.dumps(PLANS)
+    read = timeit.Timer(lambda: config.PLANS, timer=time.thread_time)
+    parse = timeit.Timer(lambda: json.loads(text), timer=time.thread_time)
+    times = [(nanoseconds(read), nanoseconds(parse)) for _ in range(rounds)]
+    median = statistics.median(reading for reading, _parsing in times)
+    ratio = statistics.median(reading / parsing for reading, parsing in times)
+    print(f"a nested value of {len(text)} bytes: {median:.0f} ns, {ratio:.2f} times json.loads")
 
 
 class Repeated:

@@ -14,6 +14,7 @@ SHORT_RUNS = (
     "conditions --rounds 1",
     "growth --log 100 --settings 100 --voters 3 --learners 1 --sites list --nodes 1 --changes 400",
     "one_node --rounds 2 --writes 2",
+    "page --rounds 1 --requests 2",
     "regions",
     "request --rounds 2 --requests 2",
     "start --starts 1",
