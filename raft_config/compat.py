@@ -228,7 +228,7 @@ def reuse_awaited_user(request: Any) -> None:
 
     session_attributes = getattr(attributes.get("session"), "__dict__", {})
     session = loaded_session(session_attributes) or {}
-    path = session.get(BACKEND_SESSION_KEY)
+    path = session.get(BACKEND_SESSION_KEY, "")
     if path not in settings.AUTHENTICATION_BACKENDS:
         return
     backend = import_string(path)
