@@ -1,4 +1,7 @@
-"""Detects that the process has forked, even under uWSGI, which bypasses Python's fork hooks."""
+"""Delays a fork while one of the app's threads holds a lock, and detects the fork in the child.
+
+The detection works even under uWSGI, which bypasses Python's fork hooks.
+"""
 
 from __future__ import annotations
 
@@ -11,6 +14,10 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import cache
 from typing import Any, Final
+from weakref import WeakSet
+
+from django.db.backends.base.base import BaseDatabaseWrapper
+from django.db.backends.signals import connection_created
 
 logger = logging.getLogger("raft_config")
 
@@ -53,12 +60,19 @@ class ForkGate:
     def passing(self) -> Iterator[None]:
         """Delay forks during the block, unless it takes longer than `FORK_SECONDS`."""
         ticket = object()
-        with self._lock:
-            self._inside.add(ticket)
+        self.enter(ticket)
         try:
             yield
         finally:
-            self._inside.discard(ticket)
+            self.leave(ticket)
+
+    def enter(self, ticket: object) -> None:
+        """Like `passing`, until `leave` is called with the same ticket."""
+        with self._lock:
+            self._inside.add(ticket)
+
+    def leave(self, ticket: object) -> None:
+        self._inside.discard(ticket)
 
     def note_exit(self) -> None:
         """Delay forks until the operating system has removed the calling thread.
@@ -84,6 +98,9 @@ class ForkGate:
             self._lock.release()
             time.sleep(0.002)
             self._lock.acquire()
+        # A thread that is still inside may be waiting for the caller's own transaction. Do not wait
+        # for it again at each further fork of a process pool.
+        self._inside.clear()
 
     def open(self) -> None:
         self._lock.release()
@@ -95,6 +112,93 @@ fork_gate: Final = ForkGate()
 def _thread_exists(native_id: int) -> bool:
     """Whether the thread still exists. Always False on systems other than Linux."""
     return os.access(f"/proc/self/task/{native_id}", os.F_OK)
+
+
+# -- the locks of SQLite
+
+THREAD_PREFIX: Final = "raft-"
+"""The name of every thread that the app starts begins with this."""
+
+_guarded: Final[WeakSet[BaseDatabaseWrapper]] = WeakSet()
+
+
+def _guard_sqlite(connection: BaseDatabaseWrapper, **_: Any) -> None:
+    """Delay forks while this connection may hold a lock, if it belongs to a thread of ours.
+
+    SQLite keeps track of its locks in the memory of the process. A child inherits that record, but
+    not the thread that would release the lock, so it would find the database locked for ever. A
+    project can close its own connections before it forks, but not those of our threads.
+
+    A lock is held during a transaction, and from the start of a statement until its cursor is
+    closed. Guarding the connection covers all that a thread runs, even the project's receivers.
+    """
+    is_our_thread = threading.current_thread().name.startswith(THREAD_PREFIX)
+    if connection.vendor != "sqlite" or not is_our_thread or connection in _guarded:
+        return
+    _guarded.add(connection)
+    transaction_ticket = object()
+    create_cursor = connection.create_cursor
+
+    def create_guarded_cursor(name: str | None = None) -> GuardedCursor:
+        return GuardedCursor(create_cursor(name))
+
+    def guarded(method: Callable[..., None]) -> Callable[..., None]:
+        """Wrap a method that may begin or end a transaction."""
+
+        @fork_gate.passing()
+        def call(*arguments: Any, **options: Any) -> None:
+            try:
+                method(*arguments, **options)
+            finally:
+                if _is_in_transaction(connection):
+                    fork_gate.enter(transaction_ticket)
+                else:
+                    fork_gate.leave(transaction_ticket)
+
+        return call
+
+    vars(connection).update(
+        create_cursor=create_guarded_cursor,
+        connect=guarded(connection.connect),
+        set_autocommit=guarded(connection.set_autocommit),  # `atomic` calls it at both ends
+        close=guarded(connection.close),
+    )
+
+
+def _is_in_transaction(connection: BaseDatabaseWrapper) -> bool:
+    is_open = connection.connection is not None and not connection.closed_in_transaction
+    return is_open and not connection.autocommit
+
+
+class GuardedCursor:
+    """A cursor of the database driver that delays forks until it is closed or dropped."""
+
+    def __init__(self, cursor: Any) -> None:
+        self._cursor = cursor
+        self._ticket = object()
+        fork_gate.enter(self._ticket)
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._cursor, name)
+
+    def __iter__(self) -> Iterator[Any]:
+        return iter(self._cursor)
+
+    def close(self) -> None:
+        try:
+            self._cursor.close()
+        finally:
+            fork_gate.leave(self._ticket)
+
+    def __del__(self) -> None:
+        # Django never closes the cursor with which it begins a transaction.
+        fork_gate.leave(self._ticket)
+
+
+connection_created.connect(_guard_sqlite)
+
+
+# -- after a fork
 
 
 def notice_fork() -> None:
