@@ -25,6 +25,7 @@ from ..state_machine import (
     ChangeRequest,
     Origin,
     Rewrite,
+    Scheduled,
     State,
     is_internal,
     read_scheduled,
@@ -52,6 +53,15 @@ class StaleNames:
     """The settings whose shares have no stored salt, and so depend on a declared former name."""
     texts: dict[str, str]
     """The `Rewrite.texts` that add the salt to the `unsalted` settings."""
+
+    def scheduled_for(self, name: str) -> list[Scheduled]:
+        """The scheduled changes from which pruning removes this name, the earliest first."""
+        rows = [
+            row
+            for row in self.state.scheduled.values()
+            if name in self.state.still_wanted(row) and not row.is_request
+        ]
+        return sorted(rows, key=lambda row: (row.apply_at, row.schedule_id))
 
 
 def find_stale() -> StaleNames:

@@ -13,6 +13,7 @@ from django.db import connection
 from raft_config import config, history
 from raft_config.cluster.operate.backup import take_backup
 from raft_config.core.events import Propose
+from raft_config.management.cli.terminal import local_time
 from raft_config.models import PlanRecord, Snapshot
 from raft_config.node.node import Node, get_node
 from raft_config.proposals import submit
@@ -124,6 +125,39 @@ def test_restore_and_undo_take_maintenance_for_no_change(deploy):
     deploy(NEW=Setting(1))
     do("restore", index)
     assert config.NEW == 7
+
+
+def test_stale_names_the_scheduled_changes_that_prune_would_delete(deploy):
+    deploy(GONE=Setting(1), KEPT=Setting(1))
+    do("set", "GONE=2")
+    do("set", "KEPT=2", "--apply-at", "+1h")
+    do("set", "GONE=3", "KEPT=3", "--apply-at", "+2h")
+    both = history.scheduled()[1]
+    deploy(KEPT=Setting(1))
+    where = f"scheduled change {both.schedule_id}, at {local_time(both.apply_at)}"
+    assert run("stale").lines == [
+        "GONE: no longer declared: 2",
+        f"    --prune also deletes it from {where}: 3",
+    ]
+    assert do("stale", "--prune", "--json").json["scheduled"] == {"GONE": [both.schedule_id]}
+    assert [list(change.values) for change in history.scheduled()] == [["KEPT"], ["KEPT"]]
+
+
+def test_doctor_mentions_undeclared_values_without_failing(deploy):
+    def hints():
+        ended = run(command="raft_doctor")
+        assert ended.code == 0
+        return [line for line in ended.lines if "undeclared-values" in line]
+
+    deploy(GONE=Setting(1), LATER=Setting(1), OLD=Setting(1))
+    do("set", "GONE=2", "OLD=2")
+    do("set", "LATER=2", "--apply-at", "+1h")
+    deploy(NEW=Setting(1, renamed_from="OLD"))
+    (hint,) = hints()
+    assert hint.startswith("OK ")
+    assert "not declared: GONE, LATER. " in hint
+    do("stale", "--prune")
+    assert hints() == []
 
 
 def test_stale_shows_the_rules_that_it_would_remove(deploy):

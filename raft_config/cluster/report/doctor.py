@@ -39,6 +39,7 @@ from ...storage.vendors import WriteFault
 from ...storage.write_faults import require_readable
 from ...transport.calls import Probe, read_reply
 from ...transport.client import HttpTransport
+from ...writing.maintenance import find_stale
 from ...writing.missing_names import missing_names
 from . import findings
 from .declarations import DeclarationComparison, compare_declarations
@@ -182,6 +183,8 @@ def _check_values(node: Node, declarations: DeclarationComparison) -> Iterator[F
             with_rules[name] = rules
     yield from _check_names(node, with_rules)
     yield from _check_scheduled_values(loaded.declared, declarations)
+    if undeclared := find_stale().removed:
+        yield findings.UNDECLARED_VALUES("settings", names=", ".join(undeclared))
 
 
 def _check_rules(name: str, state: SettingState) -> Iterator[Finding]:

@@ -10,7 +10,7 @@ from django.utils.translation import ngettext
 from ...conf.translation import localized_message
 from ...exceptions import noop
 from ...schema import declared, stubs
-from ...state_machine import Origin, Rewrite
+from ...state_machine import Origin, Rewrite, Scheduled
 from ...writing.maintenance import (
     Rewriting,
     StaleNames,
@@ -22,7 +22,7 @@ from ...writing.outcomes import Outcome, write
 from .command import Subcommand
 from .diffs import text_line
 from .files import write_text
-from .terminal import Exit, Terminal, one_line
+from .terminal import Exit, Terminal, local_time, one_line
 from .write_options import author_from_options, catch_up, note_options
 
 
@@ -53,7 +53,7 @@ def _stale(terminal: Terminal, options: Namespace) -> Exit:
         catch_up(terminal, options)
     stale = find_stale()
     lines = _stale_lines(stale)
-    data = {"stale": list(stale.removed), "renamed": stale.renamed}
+    data = _stale_data(stale)
     renamed = {name: declared()[name].renamed_from for name in stale.renamed.values()}
     command = Rewrite("", texts=stale.texts, renamed=renamed, removed=stale.removed)
     index = 0
@@ -73,6 +73,17 @@ def _stale(terminal: Terminal, options: Namespace) -> Exit:
     return terminal.answer({**data, "index": index}, [*lines, ending])
 
 
+def _stale_data(stale: StaleNames) -> dict[str, object]:
+    data: dict[str, object] = {"stale": list(stale.removed), "renamed": stale.renamed}
+    scheduled = {}
+    for name in stale.removed:
+        if rows := stale.scheduled_for(name):
+            scheduled[name] = [row.schedule_id for row in rows]
+    if scheduled:
+        data["scheduled"] = scheduled
+    return data
+
+
 def _stale_lines(stale: StaleNames) -> list[str]:
     def line(text: str, name: str, present_name: str) -> str:
         value = stale.state.text_of(name)
@@ -82,10 +93,23 @@ def _stale_lines(stale: StaleNames) -> list[str]:
     removed = _("%(old)s: no longer declared: %(value)s")
     renamed = _("%(old)s: the former name of %(name)s: %(value)s")
     unsalted = _("%s: its shares still depend on its former name")
-    lines = [line(removed, name, name) for name in stale.removed]
+    lines = []
+    for name in stale.removed:
+        lines.append(line(removed, name, name))
+        lines += [_scheduled_line(name, row) for row in stale.scheduled_for(name)]
     lines += [line(renamed, old, name) for old, name in stale.renamed.items()]
     lines += [unsalted % name for name in stale.unsalted]
     return lines
+
+
+def _scheduled_line(name: str, row: Scheduled) -> str:
+    text = _("--prune also deletes it from scheduled change %(id)d, at %(when)s: %(value)s")
+    facts = {
+        "id": row.schedule_id,
+        "when": local_time(row.apply_at),
+        "value": text_line(name, row.values[name]),
+    }
+    return f"    {text % facts}"
 
 
 # -- reencrypt

@@ -50,6 +50,17 @@ UNLESS_DURING_A_DEPLOYMENT: Final = noop(
     "Other nodes may run another release that is able to read this value: finish any deployment "
     "first. If it is still unreadable then, replace it."
 )
+UNDECLARED_VALUES: Final = ok(
+    "undeclared-values",
+    noop(
+        "Values are stored or scheduled for settings that are not declared: %(names)s. A new "
+        "setting with such a name would get the old value."
+    ),
+    noop(
+        "Review them with `manage.py raft_config stale`. Add --prune once no running release "
+        "declares them, and you will not roll back to one that does."
+    ),
+)
 MISSING_NAMES: Final = warning(
     "missing-names",
     noop("%(name)s may not reach the visitors that it is meant for. %(problem)s"),
