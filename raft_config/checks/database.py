@@ -83,10 +83,23 @@ def check_connections_are_kept(config: RaftConfig) -> Iterator[CheckMessage]:
         yield Info(
             f"{entry_name(config)} opens a connection for each request, also for each message of "
             "another node.",
-            hint="Set CONN_MAX_AGE to None and CONN_HEALTH_CHECKS to True. Under ASGI or behind a "
-            "pooler, leave it as it is and silence this with SILENCED_SYSTEM_CHECKS.",
+            hint=f"{_how_to_keep_connections(config)} Under ASGI or behind a pooler, leave "
+            "CONN_MAX_AGE as it is and silence this with SILENCED_SYSTEM_CHECKS.",
             id="raft_config.I030",
         )
+
+
+def _how_to_keep_connections(config: RaftConfig) -> str:
+    vendor = connection_of(config).vendor
+    advice = "Set CONN_MAX_AGE to None and CONN_HEALTH_CHECKS to True."
+    if vendor != "sqlite":
+        advice += (
+            " Each thread of the web server then keeps a connection, so max_connections must be "
+            "above workers * (threads + 10)."
+        )
+    if vendor == "postgresql":
+        advice += ' With many threads, set "pool" in OPTIONS instead.'
+    return advice
 
 
 @checks.add_for(SQLite)

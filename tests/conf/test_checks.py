@@ -111,6 +111,14 @@ def test_connections_that_are_not_kept_are_reported_as_a_hint(database, ids):
     assert "I030" not in ids(ALONE)  # no peer sends it anything
 
 
+def test_hint_to_keep_connections_to_a_server_says_how_many_that_takes(database, settings):
+    database(**POSTGRESQL, CONN_MAX_AGE=0)
+    settings.RAFT_CONFIG = CLUSTER
+    (message,) = entry_checks.check_connections_are_kept(get_config())
+    assert "max_connections must be above workers * (threads + 10)" in message.hint
+    assert '"pool"' in message.hint
+
+
 @pytest.mark.parametrize("pool", [True, {"min_size": 2}])
 def test_a_pool_keeps_connections_and_allows_no_conn_max_age(database, ids, pool):
     database(**{**POSTGRESQL, "CONN_MAX_AGE": 0, "OPTIONS": {"pool": pool}})
