@@ -1,6 +1,6 @@
 """The project's own Celery app, for a broker server that BROKER_URL names.
 
-    celery -A demo_site worker -B -Q raft.<node id>
+    python manage.py raft_config wait && celery -A demo_site worker -B -Q raft.<node id>
 
 The demo needs none: `manage.py raft_node` is worker and beat in one process.
 """

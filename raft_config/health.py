@@ -7,7 +7,8 @@
     ready   its values are current, and its database can be written.
 
 `live.freshness` decides whether the values are current. All three checks are cheap, write nothing
-and reveal no value, so anybody may call them often, and without a login.
+and reveal no value, so anybody may call them often, and without a login. `require_values` is
+the check `values` for a task.
 """
 
 from __future__ import annotations
@@ -28,7 +29,7 @@ from django.views.decorators.http import require_safe
 
 from ._time import datetime_at
 from .exceptions import RaftConfigError
-from .live.freshness import EVIDENCE, Freshness, Reason, freshness
+from .live.freshness import EVIDENCE, Freshness, Reason, freshness, freshness_for_tasks
 from .node.node import get_node
 
 logger = logging.getLogger("raft_config")
@@ -62,6 +63,17 @@ PROBLEMS: Final = tuple(reason.value for reason in Reason if reason is not Reaso
 def check() -> Readiness:
     """Check that this node's values are current, and that its database can be written."""
     return examine()[1]
+
+
+def require_values() -> None:
+    """Raise UnavailableError unless this process may serve, as `health/values` decides it.
+
+    Call it first in a task that must not run on the defaults or on old values. A healthy node
+    queries only its own database. In a project's tests it never raises.
+    """
+    state = freshness_for_tasks()
+    if not state.may_serve_visitors:
+        raise state.as_error()
 
 
 def check_state() -> Readiness:

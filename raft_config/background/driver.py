@@ -18,6 +18,7 @@ import os
 import threading
 import time
 from functools import lru_cache
+from typing import TYPE_CHECKING, cast
 
 from django.db import Error as DatabaseFailure
 from django.db import connections
@@ -38,6 +39,9 @@ from ..process.threads import start_thread
 from ..storage.local.version_file import version_file_of
 from ..storage.write_faults import is_fault_of_database
 from .jobs import send_notifications, supervise_rollouts, unused_files
+
+if TYPE_CHECKING:
+    from ..node.etcd.node import EtcdNode
 
 logger = logging.getLogger("raft_config")
 
@@ -74,6 +78,21 @@ def drive(node: Node, seconds: float, *, as_standby: bool = False) -> None:
 def drive_briefly() -> None:
     """Do what is due, in a web process of a single node."""
     drive(get_node(), BRIEF_SECONDS, as_standby=True)
+
+
+def drive_to_catch_up(node: Node, seconds: float) -> None:
+    """Do only what a node needs to get its values, in a process that will exit soon.
+
+    It begins no other work of a driver, such as notifications, and does not count as a driver.
+    Raises like `drive_or_raise`, and the errors of etcd.
+    """
+    node.copies.require_original()
+    if node.config.engine == ETCD:
+        # A tick would register this process in etcd, where it might become the leader.
+        cast("EtcdNode", node).pull()
+    else:
+        join_cluster()
+        node.run_for(seconds, as_standby=True)
 
 
 @lru_cache(maxsize=1)

@@ -130,6 +130,7 @@ def latest() -> Loaded:
         version=stored.version,
         declared=settings,
         stored=stored.values,
+        has_caught_up=stored.has_caught_up,
         **_decode_values(settings, texts),
     )
     state.loaded = loaded

@@ -22,8 +22,11 @@ from weakref import WeakKeyDictionary
 
 from django.db import Error as DatabaseFailure
 
+from ..compat import is_under_test
+from ..conf import get_config
 from ..core.state import NO_CONTACT, Lag, Leader, NodeState
 from ..core.step_context import allowed_silence, last_contact_time
+from ..exceptions import UnavailableError, noop
 from ..node.copies import Standing
 from ..node.node import Node, get_node
 from .cache import latest, reads_reflect
@@ -99,6 +102,20 @@ class Freshness:
     def may_serve_visitors(self) -> bool:
         return self.verdict is not Verdict.BEHIND or self.is_last_resort
 
+    @property
+    def listed_reasons(self) -> str:
+        return ", ".join(reason.value for reason in self.reasons)
+
+    def as_error(self) -> UnavailableError:
+        """The error for a task that must not run, because this node may not serve."""
+        return UnavailableError(
+            noop(
+                "This node does not have the current values (%(reasons)s). Try again later. If "
+                "this lasts, run `manage.py raft_doctor`."
+            ),
+            reasons=self.listed_reasons,
+        )
+
     def with_reasons(self, *more: Reason) -> Freshness:
         reasons = {*self.reasons, *more}
         return replace(self, reasons=tuple(reason for reason in Reason if reason in reasons))
@@ -108,10 +125,20 @@ _last: Final[WeakKeyDictionary[Node, tuple[NodeState, Freshness]]] = WeakKeyDict
 """The state and result from the last time that this process could read the node's row."""
 
 
-def freshness() -> Freshness:
+def freshness_for_tasks() -> Freshness:
+    """Like `freshness`, for a caller that acts on a single answer. Raises ConfigurationError."""
+    if is_under_test():
+        return Freshness()  # a project's tests have no cluster, and perhaps no database
+    # A load balancer soon asks again, but a task would run on old values. After a reboot, the
+    # first answer of a peer may well take longer than a health check waits.
+    return freshness(extra_seconds=get_config().rpc_timeout_seconds)
+
+
+def freshness(*, extra_seconds: float = 0.0) -> Freshness:
     """Check whether this process's values are current.
 
-    This writes nothing, and does not hang if the database does.
+    This writes nothing, and does not hang if the database does. A node in doubt waits briefly for
+    its peers, and for `extra_seconds` more.
 
     Raises ConfigurationError.
     """
@@ -123,7 +150,7 @@ def freshness() -> Freshness:
     try:
         state, result = loaded.refresher.query(partial(_read_own_freshness, node))
     except (DatabaseFailure, TimeoutError):
-        return _without_database(node, loaded)
+        return _without_database(node, loaded, extra_seconds)
     # Entries are committed a moment before this process learns of them.
     was_in_service = before is not None and before[1].verdict is not Verdict.BEHIND
     if not (
@@ -134,7 +161,7 @@ def freshness() -> Freshness:
         result = result.with_reasons(Reason.DATABASE)
     if loaded.lacks_key:
         result = result.with_reasons(Reason.KEY_MISSING)
-    result = _with_peer_evidence(node, state, result)
+    result = _with_peer_evidence(node, state, result, extra_seconds)
     _last[node] = state, result
     return result
 
@@ -198,7 +225,7 @@ def _has_lost_member(node: Node, state: NodeState, *, silent_since: float) -> bo
     return bool(silent) and not silent.isdisjoint(node.journal.in_other_clusters())
 
 
-def _without_database(node: Node, loaded: Loaded) -> Freshness:
+def _without_database(node: Node, loaded: Loaded, extra_seconds: float) -> Freshness:
     """Return the freshness of the last loaded values while the database is unavailable.
 
     Earlier evidence that the node is behind still applies.
@@ -212,12 +239,17 @@ def _without_database(node: Node, loaded: Loaded) -> Freshness:
     else:
         since = None
     kept = EVIDENCE.intersection(before.reasons)
-    result = Freshness(since=since, has_values=loaded.version > 0)
+    has_values = loaded.version > 0
+    if has_values and not loaded.has_caught_up:
+        kept |= {Reason.CATCHING_UP}
+    result = Freshness(since=since, has_values=has_values)
     result = result.with_reasons(Reason.DATABASE, *kept)
-    return result if state is None else _with_peer_evidence(node, state, result)
+    return result if state is None else _with_peer_evidence(node, state, result, extra_seconds)
 
 
-def _with_peer_evidence(node: Node, state: NodeState, result: Freshness) -> Freshness:
+def _with_peer_evidence(
+    node: Node, state: NodeState, result: Freshness, extra_seconds: float
+) -> Freshness:
     """If the problem persists, check whether peers have newer values and are still reachable."""
     has_lost_contact = not {Reason.DATABASE, Reason.NO_LEADER}.isdisjoint(result.reasons)
     is_lasting = Reason.HALTED in result.reasons or (
@@ -228,12 +260,15 @@ def _with_peer_evidence(node: Node, state: NodeState, result: Freshness) -> Fres
         return result
     if not result.has_values or not NEVER_CURRENT.isdisjoint(result.reasons):
         return result
-    furthest_peer = node.following.furthest(state)
+    furthest_peer = node.following.furthest(state, extra_seconds)
     # Read our own index after theirs, so that the most advanced node never appears to be behind.
     version = latest().version
     if furthest_peer.last_applied > version:
         evidence = Reason.NO_MEMBER if furthest_peer.has_removed_us else Reason.NOT_FOLLOWING
         result = result.with_reasons(evidence)
+    if not state.has_caught_up:
+        # While it replays the log, a new node may count as no member, rather than as catching up.
+        return result
     if result.verdict is Verdict.BEHIND and not node.following.has_better_source(state, version):
         return replace(result, is_last_resort=True)
     return result

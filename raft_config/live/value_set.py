@@ -40,6 +40,20 @@ class ValuesForVisitor(dict[str, Any]):
         return visitor.value_of(name, self._conditional[name])
 
 
+class EarlyValues(dict[str, Any]):
+    """The values of a node that has not caught up yet. It stays empty, to notice each read."""
+
+    def __init__(self, values: Mapping[str, Any], refresher: Refresher) -> None:
+        super().__init__()
+        self._values = values
+        self._refresher = refresher
+
+    def __missing__(self, name: str) -> Any:
+        value = self._values[name]
+        self._refresher.outages.note_early_read(name)
+        return value
+
+
 @dataclass(frozen=True, slots=True, eq=False, repr=False)
 class Loaded:
     """The values in force at one version. The repr omits them, because some may be secret."""
@@ -57,6 +71,8 @@ class Loaded:
     """The value of every declared setting, for everybody."""
     is_complete: bool = True
     """False if the database did not answer, and these are the declared defaults."""
+    has_caught_up: bool = True
+    """False if the node had not yet received the values of its cluster."""
     conditional: Mapping[str, Conditional] = field(default_factory=dict)
     """The settings that have other values for some visitors."""
     unreadable: Mapping[str, SchemaError] = field(default_factory=dict)
@@ -71,6 +87,8 @@ class Loaded:
     def __post_init__(self) -> None:
         conditionals = {name: self.as_read(name, value) for name, value in self.conditional.items()}
         for_visitor = ValuesForVisitor(self.values, conditionals) if conditionals else self.values
+        if not self.has_caught_up:
+            for_visitor = EarlyValues(for_visitor, self.refresher)
         object.__setattr__(self, "for_visitor", for_visitor)
 
     @property

@@ -77,8 +77,11 @@ class PeerProgressPoller:
         self._contacts: dict[tuple[str, str], dict[str, Contact]] = {}
         """Keyed by the `NodeState.lineage` at the time of the poll, then by the source's name."""
 
-    def furthest(self, state: NodeState) -> PeerProgress:
-        """Poll if due; return the most advanced answer, even if its source is silent by now."""
+    def furthest(self, state: NodeState, extra_seconds: float = 0.0) -> PeerProgress:
+        """Poll if due; return the most advanced answer, even if its source is silent by now.
+
+        A caller that holds no web worker can wait for `extra_seconds` more than WAIT_SECONDS.
+        """
         with self._changed:
             contacts = self._contacts.setdefault(state.lineage, {})
             due: dict[str, Source] = {}
@@ -93,7 +96,7 @@ class PeerProgressPoller:
         with self._changed:
             # Otherwise a frozen peer would hold a web worker here during each health check.
             slow = {name for name, contact in contacts.items() if contact.is_slow}
-            seconds_left = self._polled_at + WAIT_SECONDS - time.monotonic()
+            seconds_left = self._polled_at + WAIT_SECONDS + extra_seconds - time.monotonic()
             self._changed.wait_for(lambda: self._running <= slow, seconds_left)
             return max((contact.answer for contact in contacts.values()), default=PeerProgress())
 

@@ -11,8 +11,9 @@ from __future__ import annotations
 import math
 from collections.abc import Callable, Mapping
 from functools import partial
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
+from django.db import Error as DatabaseFailure
 from django.db import connections
 
 from ..conf import ETCD, get_config
@@ -23,6 +24,9 @@ from ..storage.local.version_file import TOKEN, VERSION, VersionFile, Words, new
 from ..storage.queries import Identity, PollResult
 from ..storage.vendors import vendor_class
 from .site_connection import RunQuery, any_result
+
+if TYPE_CHECKING:
+    from ..core.state import NodeState
 
 Keep = Callable[[], None]
 """Stores the result of a query. It is not called if the attempt was abandoned in the meantime."""
@@ -36,6 +40,8 @@ class Stored(NamedTuple):
     version: int
     values: Mapping[str, Value]
     incarnation: str
+    has_caught_up: bool = True
+    """False if the node had not yet received the values of its cluster."""
 
 
 class Loader:
@@ -107,6 +113,8 @@ class Loader:
         stored = Stored(words, token, identity.version, values, identity.incarnation)
         if held is not None and self._is_step_back(held, identity, run):
             stored = held._replace(words=words, token=token)
+        elif self._is_catching_up(identity, run):
+            stored = stored._replace(has_caught_up=False)
 
         def keep() -> None:
             self.stored = stored
@@ -123,18 +131,41 @@ class Loader:
         is_same_log = loaded.incarnation == held.incarnation
         if not held.version or (is_same_log and loaded.version >= held.version):
             return False
+        state = self._state_at_load(loaded, run)
+        if state is None:
+            return _is_in_cluster()
+        if state.is_only_voter:  # an operator restored a backup; no peer will replace it
+            return False
+        return is_same_log or not state.has_caught_up
+
+    def _is_catching_up(self, loaded: Identity, run: RunQuery) -> bool:
+        """Whether the node lacks its cluster's values. Once it has them, this makes no query."""
+        if not _is_in_cluster():
+            return False
+        held = self.stored
+        if held is not None and held.has_caught_up and held.incarnation == loaded.incarnation:
+            return False
+        try:
+            state = self._state_at_load(loaded, run)
+        except DatabaseFailure:
+            # Before `migrate`, the row may lack a column. The values must be loaded all the same.
+            return False
+        return state is None or not state.has_caught_up
+
+    def _state_at_load(self, loaded: Identity, run: RunQuery) -> NodeState | None:
+        """The node's state when these values were read; None before its first start."""
         from ..storage.node_row import NodeRow, decode_state  # noqa: PLC0415 - it imports models
 
         row = run(NodeRow(self._alias).read_committed, any_result)
         if row is None:
-            config = get_config()
-            return config.has_peers or config.engine == ETCD
-        state = decode_state(row)
-        if state.is_only_voter:  # an operator restored a backup; no peer will replace it
-            return False
+            return None
         # The node may have caught up only after the values were read. In that case the token has
         # changed again, so they will be reloaded.
-        state_at_load = state.with_changes(
+        return decode_state(row).with_changes(
             last_applied=loaded.version, incarnation=loaded.incarnation
         )
-        return is_same_log or not state_at_load.has_caught_up
+
+
+def _is_in_cluster() -> bool:
+    config = get_config()
+    return config.has_peers or config.engine == ETCD

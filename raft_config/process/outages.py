@@ -1,4 +1,4 @@
-"""Logs one line when a process can no longer query its database, and one when it can again."""
+"""Logs once that a process lacks the current values: its database fails, or its node is new."""
 
 from __future__ import annotations
 
@@ -13,6 +13,7 @@ from ..storage.vendors import WriteFault, vendor_raising
 logger = logging.getLogger("raft_config")
 
 OUTAGE: Final = "the database cannot be queried"
+EARLY_READ: Final = "a setting is read before the node has caught up"
 
 
 class OutageLog:
@@ -35,6 +36,16 @@ class OutageLog:
                 "its last values" if has_values else "their defaults",
                 problem,
                 exc_info=None if isinstance(problem, DatabaseFailure | TimeoutError) else problem,
+            )
+
+    def note_early_read(self, name: str) -> None:
+        """Log the first read of this process on a node that lacks the values of its cluster."""
+        if self._problems.begins(EARLY_READ):
+            logger.warning(
+                "%s was read before this node had received the cluster's values. Until it has, "
+                "settings have their defaults or old values. Run `manage.py raft_config wait` "
+                "before a worker or a job, and route visitors by `health/values`.",
+                name,
             )
 
 

@@ -89,7 +89,7 @@ class Refresher:
         self.poller = Poller(self._alias, self._note_announcement)
         self._lock = threading.RLock()
         self._attempt: Attempt | None = None
-        self._outages = OutageLog()
+        self.outages = OutageLog()
 
     def start_again(self) -> None:
         """Reset after a fork. The worker starts a second later: a daemon first closes its files."""
@@ -347,7 +347,7 @@ class Refresher:
     def _report(self) -> None:
         if isinstance(self.state, Silent):
             self.worker.start()
-        self._outages.note(self.problem, has_values=self._loader.stored is not None)
+        self.outages.note(self.problem, has_values=self._loader.stored is not None)
 
 
 refreshers: Final[dict[VersionFile, Refresher]] = {}

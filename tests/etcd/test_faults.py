@@ -32,12 +32,14 @@ from raft_config.exceptions import (
     PeerUnavailableError,
     UnavailableError,
 )
+from raft_config.health import require_values
 from raft_config.live import freshness
 from raft_config.node import following
 from raft_config.node.etcd.client import EtcdClient, encoded
 from raft_config.node.etcd.roster import Announcement, Roster
 from raft_config.node.node import get_node
 from raft_config.state_machine import Command, encode_command
+from tests.cli.conftest import run
 from tests.support.alerts import assert_firing
 from tests.support.peers import eventually, put
 
@@ -56,6 +58,27 @@ def mortal(transactional_db, own_etcd, tmp_path):
         found = get_node()
         yield found
         found.close()
+
+
+def test_wait_fetches_the_values_without_becoming_a_driver(mortal, monkeypatch):
+    with pytest.raises(UnavailableError, match="nothing applied"):
+        require_values()
+    assert run("wait").code == 0
+    require_values()
+
+    OtherNode(mortal).write(put("LIMIT", text(30)))
+    monkeypatch.setattr(mortal, "clock", lambda: time.time() + 145)  # as after a reboot
+    with pytest.raises(UnavailableError, match="not following"):
+        require_values()
+    assert run("wait").code == 0
+    assert (config.LIMIT, mortal.roster.read().nodes) == (30, {})
+
+
+def test_wait_gives_up_on_a_new_node_while_etcd_is_down(mortal, own_etcd):
+    own_etcd.kill()
+    ended = run("wait", "--timeout", "1")
+    assert ended.code == 3
+    assert "nothing applied" in ended.error
 
 
 def test_node_that_lacks_what_etcd_has_gets_no_visitors_unless_etcd_is_down(

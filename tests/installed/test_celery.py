@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import secrets
-import shlex
 import shutil
 import signal
 import subprocess
@@ -41,6 +40,7 @@ PAGE = "docs/celery.md"
 (SCHEDULE,) = blocks(PAGE, "Add the schedule", "python")
 WORKER, BEAT, DOCTOR = blocks(PAGE, "Start the workers and beat", "console")
 (WORKER_FOR_TICKS,) = blocks(PAGE, "What happens to your own tasks", "console")
+(GUARDED_TASK,) = blocks(PAGE, "A task that must not run on old values", "python")
 NODE_SETTINGS = blocks("docs/three-servers.md", "The short way", "python")[0]
 
 SETTINGS = """
@@ -51,6 +51,7 @@ INSTALLED_APPS += ["raft_config"]
 RAFT_CONFIG = {"SETTINGS": {"BANNER": Setting("default")}, "STANDBY_DRIVER": False}
 CELERY_BEAT_SCHEDULE = {"report": {"task": "report", "schedule": 0.5}}
 CELERY_WORKER_CONCURRENCY = 2
+CELERY_IMPORTS = ["mysite.tasks"]
 """
 URLS = """
 from django.http import HttpResponse
@@ -89,6 +90,14 @@ def step_the_clock_of_beat_on_request(headers, **kwargs):
         time_machine.travel(time.time() + 3600).start()
     headers["beat_clock"] = "stepped" if time_machine.escape_hatch.is_travelling() else "steady"
 """
+SEND_TASKS = """
+from mysite.celery import report
+from mysite.tasks import send_newsletter
+
+send_newsletter.apply_async(queue="letters")
+for _ in range(5):
+    report.delay()
+"""
 ADD_EDITOR = """
 from django.contrib.auth.models import User
 User.objects.create_superuser("ada", password="ada")
@@ -107,9 +116,10 @@ class Machine:
     def start(self, command: str) -> None:
         """Start a command that the page shows for node a."""
         command = command.replace(".a", f".{self.node_id}")
+        command = command.replace("python ", f"{self.site.python} ")
         with (self.site.folder / "processes.log").open("ab") as log:
             process = subprocess.Popen(  # noqa: S603 - our own page
-                [self.site.python, *shlex.split(command.removeprefix("$ python "))],
+                ["/bin/sh", "-c", command.removeprefix("$ ")],
                 cwd=self.site.folder,
                 env=self.site.environment,
                 stdout=log,
@@ -119,7 +129,7 @@ class Machine:
         self.processes.append(process)
 
     def start_node(self, worker: str) -> None:
-        self.start(f"-m gunicorn mysite.wsgi --bind {self.address} --threads 8")
+        self.start(f"python -m gunicorn mysite.wsgi --bind {self.address} --threads 8")
         self.start(worker)
         eventually(lambda: answers(f"http://{self.address}/"), "the web server did not start")
 
@@ -129,6 +139,12 @@ class Machine:
             with suppress(ProcessLookupError):
                 os.killpg(process.pid, signal.SIGKILL)
             process.wait()
+
+    def log(self) -> str:
+        return (self.site.folder / "processes.log").read_text()
+
+    def await_log(self, text: str) -> None:
+        eventually(lambda: text in self.log(), f"node {self.node_id} has not logged: {text}")
 
     def page(self, name: str) -> str:
         return requests.get(f"http://{self.address}/{name}/", timeout=PATIENCE_SECONDS).text
@@ -151,6 +167,7 @@ def project(site: Site, tmp_path: Path) -> Iterator[Site]:
     site.append("urls.py", URLS)
     site.append("__init__.py", "from .celery import app as celery_app\n")
     site.append("celery.py", CELERY + CLOCK + SCHEDULE)
+    site.append("tasks.py", GUARDED_TASK)
     site.manage("migrate")
     site.shell(ADD_EDITOR)
     redis = Redis(tmp_path)
@@ -201,7 +218,9 @@ def test_projects_celery_drives_three_nodes_while_its_own_tasks_go_on(
     reports.touch()
     for node in nodes:
         node.site.manage("migrate", "--database", "raft_config")
-        node.start_node(f"{WORKER} -n celery@{node.node_id}")  # as if each had its own host name
+        node.start_node(
+            f"{WORKER.strip()} -n celery@{node.node_id}"
+        )  # as if each had its own host name
     beat.start(BEAT)
 
     await_leader(nodes)
@@ -223,3 +242,41 @@ def test_projects_celery_drives_three_nodes_while_its_own_tasks_go_on(
     await_reports(reports, "second stepped")
     leader.save_in_admin("third")
     await_banner(nodes, "third")
+
+
+@pytest.mark.parametrize("way_in", ["raft_recover", "JOIN"])
+def test_no_task_of_a_replaced_node_reads_the_default(
+    machines: list[Machine], tmp_path: Path, way_in: str
+) -> None:
+    """No beat runs, so nothing but `wait` drives the new node."""
+    a, b, c, _beat = machines
+    for node in (a, b, c):
+        node.site.manage("migrate", "--database", "raft_config")
+    empty = shutil.copytree(c.site.folder, tmp_path / "empty")
+    for node in (a, b, c):
+        node.start_node("python manage.py raft_tick")
+    await_leader([a, b, c]).save_in_admin("stored")
+    c.kill()
+    await_leader([a, b])
+    a.site.manage("raft_members", "remove", "c", "--yes")
+    shutil.rmtree(c.site.folder)
+    empty.rename(c.site.folder)
+    reports = tmp_path / "reports"
+    reports.touch()
+    a.site.shell(SEND_TASKS)
+    member_url = f"http://{a.address}/raft"
+    if way_in == "JOIN":
+        joining = {"JOIN": member_url, "URL": f"http://{c.address}/raft"}
+        c.site.append("settings.py", f"del RAFT_CONFIG['PEERS']\nRAFT_CONFIG |= {joining!r}\n")
+
+    c.start("python -m celery -A mysite worker -Q letters -P solo -l INFO -n does-not-wait")
+    c.await_log("UnavailableError")
+    c.start_node(WORKER)
+    if way_in == "raft_recover":
+        c.await_log("manage.py raft_recover --join")
+        c.site.manage("raft_recover", "--join", member_url, "--confirm", "forget c")
+
+    await_reports(reports, "stored")
+    c.await_log("Sending the newsletter: stored")
+    assert "Waiting for the current values" in c.log()
+    assert "default" not in reports.read_text()

@@ -57,7 +57,7 @@ RUN_BY_THEIR_OWN_TEST = {
     "README.md": ("installed/test_quickstart.py", 5),
     "docs/api.md": ("api/test_page.py", 11),
     "docs/approval.md": ("approvals/test_page.py", 4),
-    "docs/celery.md": ("installed/test_celery.py", 5),
+    "docs/celery.md": ("installed/test_celery.py", 6),
     "docs/cli.md": ("cli/test_pages.py", 4),
     "docs/conditions.md": ("cli/test_pages.py", 6),
     "docs/constance.md": ("cli/test_moving.py", 4),

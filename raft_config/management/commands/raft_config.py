@@ -21,6 +21,7 @@ MODULES = (
     "maintenance",
     "unused",
     "notify",
+    "wait",
     "engine_migration",
     "waffle",
 )
