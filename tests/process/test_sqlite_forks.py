@@ -83,7 +83,7 @@ def in_a_transaction_after_reconnecting(connection):
 def reading_rows(connection):
     with connection.cursor() as cursor:
         cursor.execute("SELECT id FROM item")
-        assert next(iter(cursor)) == (1,)
+        assert cursor.fetchone() == (1,)
         yield
 
 
