@@ -1,6 +1,6 @@
 # `make docs` builds the site into build/site; a link that leads nowhere is an error.
 site_name: raft_config
-site_description: Live settings for Django that every node of a cluster agrees on
+site_description: Live settings and feature flags for Django, on one site or in a cluster
 docs_dir: docs
 site_dir: build/site
 use_directory_urls: false  # so that it can be read from the disk
@@ -13,6 +13,8 @@ validation:
 theme:
   name: readthedocs
   highlightjs: false
+extra_css:
+  - site.css
 hooks:
   - tools/site.py
 markdown_extensions:

@@ -1,15 +1,17 @@
-"""A hook of MkDocs: the pages beside `docs/` belong to the site as well.
+"""Hooks of MkDocs: add the pages beside `docs/` to the site, and prepare its tables for phones.
 
-They are in the root, where visitors of the repository look for them. Here they get a URL, and links
-between both places are changed to it. So no page is written twice.
+Those pages are in the root, where visitors of the repository look for them. Here they get a URL,
+and links between both places are changed to it. So no page is written twice.
 """
 
 from __future__ import annotations
 
 import re
+from itertools import cycle
 from pathlib import Path
 from typing import Any
 
+from django.utils.html import strip_tags
 from mkdocs.config.defaults import MkDocsConfig
 from mkdocs.structure.files import File, Files
 
@@ -40,3 +42,14 @@ def on_page_markdown(markdown: str, **_: Any) -> str:
 def _turned(match: re.Match[str]) -> str:
     target, anchor = match.groups()
     return f"]({BESIDE.get(target, target)}{anchor or ''})"
+
+
+def on_page_content(html: str, **_: Any) -> str:
+    """Give each cell the title of its column, which docs/site.css shows on a narrow screen."""
+    return re.sub(r"<table>.*?</table>", _with_column_titles, html, flags=re.DOTALL)
+
+
+def _with_column_titles(table: re.Match[str]) -> str:
+    headers = re.findall(r"<th\b[^>]*>(.*?)</th>", table[0])
+    titles = cycle(strip_tags(header).replace('"', "&quot;") for header in headers)
+    return re.sub(r"<td\b", lambda _: f'<td data-column="{next(titles)}"', table[0])
