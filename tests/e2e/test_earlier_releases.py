@@ -49,7 +49,7 @@ NEW_FORMS = {
 }
 """What the first two releases cannot apply, each with the exit code of its success."""
 
-LAST_RELEASE = "dab8e77f"
+LAST_RELEASE = "118770fa"
 BEFORE_EDITS_IN_ROLLOUTS = "dab8e77f"
 BEFORE_ABRIDGED_SNAPSHOTS = "8a2b8e88"
 
@@ -106,7 +106,13 @@ def check_new_forms_are_accepted(nodes: Cluster) -> None:
 
 
 @pytest.mark.parametrize(
-    "commit", [pytest.param(LAST_RELEASE, id="last_release"), "4f8a133b", BEFORE_ABRIDGED_SNAPSHOTS]
+    "commit",
+    [
+        pytest.param(LAST_RELEASE, id="last_release"),
+        BEFORE_EDITS_IN_ROLLOUTS,
+        "4f8a133b",
+        BEFORE_ABRIDGED_SNAPSHOTS,
+    ],
 )
 def test_cluster_is_upgraded_with_its_rollout_and_switch_off(commit: str, tmp_path: Path) -> None:
     release = code_of(commit, tmp_path)

@@ -96,6 +96,7 @@ def test_program_uses_no_internal_name(offered):
         ("8a2b8e88", "test_program_0_2.py"),
         ("4f8a133b", "test_program_0_3_0.py"),
         ("dab8e77f", "test_program_0_3_1.py"),
+        ("118770fa", "test_program_0_4_0.py"),
     ],
 )
 def test_program_passes_on_its_release(commit, program, tmp_path):
