@@ -210,3 +210,17 @@ def test_temporary_value_returns_to_the_one_under_a_former_name():
         # An end of the hidden value is not that of the value in force.
         hidden = read_scheduled(Scheduled(3, 100.0, {"OLD": None}, Note(0), end_of=3))
         assert setting_state_of("FEE", stored, [hidden]).end is None
+
+
+def test_end_of_another_setting_of_the_same_change_leaves_this_one_permanent():
+    stored = {"FEE": Value('{"type":"int","value":0}', 9)}
+    end = read_scheduled(Scheduled(9, 100.0, {"TAX": None}, Note(0), end_of=9))
+    assert setting_state_of("FEE", stored, [end]).end is None
+
+
+def test_end_under_the_oldest_name_is_hidden_by_a_permanent_value_under_a_later_one(deploy):
+    deploy({"FEE": Setting(5, renamed_from=("OLD", "OLDEST"))})
+    free = Value('{"type":"int","value":0}', 9)
+    stored = {"FEE": free, "OLD": Value('{"type":"int","value":7}', 3), "OLDEST": free}
+    end = read_scheduled(Scheduled(9, 100.0, {"OLDEST": None}, Note(0), end_of=9))
+    assert setting_state_of("FEE", stored, [end]).end is None

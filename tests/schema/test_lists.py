@@ -470,6 +470,14 @@ def test_field_of_a_list_gives_none_only_without_items_and_if_it_may(default, ty
     assert Setting(default, type=list[int]).formfield().clean(typed) == value
 
 
+@pytest.mark.parametrize(
+    ("default", "typed", "value"),
+    [([], " \n", []), (None, " \n", None), (None, ",", None), (None, "1, 2", [1, 2])],
+)
+def test_parsed_list_is_none_only_without_items_and_if_it_may(default, typed, value):
+    assert Setting(default, type=list[int]).parse(typed) == value
+
+
 def test_comma_between_members_is_never_a_decimal_comma():
     rate = enum.Enum("Rate", {"LOW": Decimal(2), "HIGH": Decimal(50)})
     assert list_of(rate).parse("2,50") == [rate.LOW, rate.HIGH]
