@@ -28,8 +28,8 @@ QUICK := -m "not long and not slow"
 demo: $(RUNS)
 	@$(PYTHON) -m demo_site
 
-# Three workers on two cores, because tests spend half their time waiting. Keep this under three
-# minutes: .ci/run has the slower tests, and those that need a server or a browser.
+# Three workers on two cores, because tests also wait. .ci/run has the slow tests, and those that
+# need a server or a browser.
 test: $(INSTALLED)
 	$(PYTHON) -m pytest -n 3 --dist worksteal $(QUICK) $(LEFT_OUT) $(REPEATABLE)
 

@@ -108,7 +108,6 @@ def test_present_value_can_be_planned_to_return(editor):
     assert "LIMIT 6 → to 10" in editor.text(SCHEDULES)
 
 
-@pytest.mark.slow
 def test_review_of_a_reset_shows_the_conditions_that_it_removes(editor):
     config.LIMIT = Conditional(10, {"staff": 50})
     assert "For staff: 50. Else: 10. 10 (default)" in review(editor, reset__LIMIT="on")

@@ -68,7 +68,6 @@ def test_values_rules_labels_and_comments_are_escaped(editor, declare, has_rules
         assert ("<kbd" in html, "&lt;kbd" in html) == (False, True), page.wsgi_request.path
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("options", [{"secret": True}, {"type": password_field}])
 def test_no_secret_is_shown_and_its_plan_has_the_typed_value(editor, declare, options):
     declare(**options)

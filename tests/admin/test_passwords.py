@@ -156,7 +156,6 @@ def test_admin_says_where_its_conditions_and_rollouts_are_changed(editor, page):
     assert "KEY is masked. Use the command line" in editor.text(f"{LIST}{page}/?name=KEY", 404)
 
 
-@pytest.mark.slow
 def test_every_feature_works_with_it_and_no_page_or_log_has_it(editor, staff, settings, caplog):
     caplog.set_level("DEBUG", "raft_config")
     own, pages = f"{EDIT}?name=KEY", []

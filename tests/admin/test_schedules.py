@@ -167,7 +167,6 @@ def test_overdue_change_is_reported_on_every_page(editor, plan):
     assert "A scheduled change is overdue" in editor.text(LIMIT)
 
 
-@pytest.mark.slow
 def test_cancel_is_offered_only_to_those_who_may_cancel_all_of_it(editor, staff):
     editor.send(LIST, LIMIT="30", SITE_NAME="Sale", apply_at=moment(hours=1))
     eve, url = (

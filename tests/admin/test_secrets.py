@@ -107,7 +107,6 @@ def test_carried_secret_opens_in_no_other_field_and_its_loss_is_reported(editor,
     assert history.changes() == []
 
 
-@pytest.mark.slow
 def test_setting_that_the_environment_fixes_is_shown_with_the_reason(editor, settings, monkeypatch):
     declared = {"PINNED": Setting(1, env="TEST_PINNED")}
     settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}

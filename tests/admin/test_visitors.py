@@ -68,7 +68,6 @@ def test_value_that_is_a_sentence_ends_with_one_full_stop():
     assert greetings.in_words(str) == expected
 
 
-@pytest.mark.slow
 def test_empty_row_removes_a_condition(editor):
     config.set("OPEN", Conditional(value=True, when={"language is de": False, "staff": False}))
     editor.post(PAGE + "OPEN", typed(editor, "OPEN", ("", None), ("staff", None)))

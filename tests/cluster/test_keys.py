@@ -46,7 +46,6 @@ def test_secret_that_cannot_be_decrypted_is_an_error_until_the_key_is_back(use, 
     assert (found("error"), health.check().problems, config.KEY) == (set(), (), "sk_1")
 
 
-@pytest.mark.slow
 def test_admin_says_which_secret_cannot_be_decrypted(use, admin_client):
     config.KEY = "sk_1"
     use(NEW)

@@ -117,7 +117,6 @@ def test_replay_names_the_entry_that_is_missing(written):
     assert f"Entry {index} is missing" in dict(wrong(written))["tables"]
 
 
-@pytest.mark.slow
 def test_no_value_is_shown_for_it_may_be_a_secret(written):
     StoredValue.objects.filter(name="LIMIT").update(text='"hunter2"')
     assert "hunter2" not in run("--local", command="raft_verify").out

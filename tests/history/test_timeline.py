@@ -139,7 +139,6 @@ def test_a_plan_ends_a_rollout_even_with_the_same_conditions():
     assert [span.end for span in history.timeline("FEE").spans] == [at(1).timestamp(), None]
 
 
-@pytest.mark.slow
 def test_the_timeline_has_rollouts_and_switch_offs_and_no_secret():
     rollouts.start("FEE", 3, [("50 %", "1d")])
     make(9, 2)

@@ -66,7 +66,6 @@ INTERFACES = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("interface", INTERFACES)
 def test_debug_page_shows_no_secret(settings, admin_client, interface):
     config.KEY = SECRET
@@ -122,7 +121,6 @@ def test_mail_about_a_failed_receiver_shows_no_secret(mails):
     assert mails == [False]
 
 
-@pytest.mark.slow
 def test_mail_about_a_failed_request_to_the_api_shows_no_secret(settings, admin_client, mails):
     settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "CLEAN": fail}
     admin_client.put("/api/settings/KEY/", json.dumps({"value": SECRET}), "application/json")

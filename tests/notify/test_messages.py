@@ -255,7 +255,6 @@ def test_request_for_a_rollout_has_its_steps_and_its_value(hook, ask):
     assert steps["text"] in opened["text"].splitlines()
 
 
-@pytest.mark.slow
 def test_secret_is_masked_whether_it_is_set_scheduled_reset_or_no_longer_declared(hook, configure):
     config.set("KEY", "sk_live")
     config.set("KEY", "sk_next", apply_at=NOON)

@@ -64,7 +64,6 @@ def item(transactional_db, settings):
         editor.delete_model(Shelf)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("write", WRITES)
 def test_only_apply_may_write(item, write):
     with pytest.raises(ReadOnlyModelError, match="Only its state machine may change") as error:
