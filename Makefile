@@ -1,5 +1,5 @@
 # make demo: a small cluster to look at    make test: the tests
-# make check: every gate, changes nothing  make fix: format and repair what ruff can
+# make check: every gate, changes nothing  make fix: format the code and the templates
 # make messages: update the catalogues, and list what is not translated yet
 # make bench: the measurements             make docs:  the pages as a site, in build/site
 # make clean: remove what the tools made   make faults: half an hour of faults on real nodes
@@ -23,6 +23,10 @@ REPEATABLE := --hypothesis-profile quick --randomly-seed=1
 LEFT_OUT := --ignore=tests/browser --ignore=tests/e2e --ignore=tests/installed --ignore=tests/remedies
 QUICK := -m "not long and not slow"
 
+# djLint needs Python 3.11, and its older releases format differently.
+DJLINT = $(if $(wildcard $(VENV)/lib/python3.10),echo "Skipped on Python 3.10:" djlint,$(PYTHON) -m djlint)
+TEMPLATES := raft_config/templates demo_site/templates
+
 .PHONY: demo test check fix messages bench docs pictures faults power clean
 
 demo: $(RUNS)
@@ -39,6 +43,8 @@ check: $(INSTALLED)
 	@$(PYTHON) -m ruff format --check .
 	@echo "== ruff check: lint"
 	@$(PYTHON) -m ruff check .
+	@echo "== djlint: layout and lint of the templates"
+	@$(DJLINT) $(TEMPLATES) --check --lint
 	@echo "== mypy: types"
 	@$(PYTHON) -m mypy
 	@echo "== lint-imports: layers"
@@ -58,6 +64,7 @@ check: $(INSTALLED)
 fix: $(INSTALLED)
 	$(PYTHON) -m ruff check --fix .
 	$(PYTHON) -m ruff format .
+	$(DJLINT) $(TEMPLATES) --reformat --quiet --warn
 	$(PYTHON) -m tools.pages
 
 messages: $(INSTALLED)

@@ -10,14 +10,8 @@ from django.utils.translation import gettext as _
 
 from ..history.change_summary import Style
 from ..schema import shorten
-from ..schema.differences import NEW, OLD, SAME, Part, shortened
+from ..schema.differences import MARKS, OLD, SAME, Part, shortened
 
-MARKS: Final = {
-    SAME: '<span class="raft-value">{}</span>',
-    OLD: "<del>{}</del>",
-    NEW: "<ins>{}</ins>",
-}
-"""The markup within one line. Two columns are marked up in `_value.html` instead."""
 ARROW: Final = (
     '<span class="raft-arrow" aria-hidden="true">→</span><span class="visually-hidden">{}</span>'
 )
@@ -40,7 +34,7 @@ class HtmlStyle(Style):
     def by_word(self, parts: list[Part]) -> str:
         marked = ""
         for part in shortened(parts):
-            marked += format_html(MARKS[part.kind], part.text)
+            marked += part.html
             if part.kind == OLD:
                 marked += " "
         return format_html("<bdi>{}</bdi>", SafeString(marked))

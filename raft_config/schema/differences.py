@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from difflib import SequenceMatcher
 from typing import Any, Final, NamedTuple
 
+from django.utils.html import format_html
 from django.utils.safestring import SafeString
 from django.utils.translation import gettext as _
 
@@ -24,6 +25,11 @@ MAX_WORDS: Final = 1000
 CONTEXT_CHARACTERS: Final = 40
 MAX_SHORTENED: Final = 400
 """The maximum number of characters of one difference to show in a list."""
+MARKS: Final = {
+    SAME: '<span class="raft-value">{}</span>',
+    OLD: "<del>{}</del>",
+    NEW: "<ins>{}</ins>",
+}
 
 
 class Part(NamedTuple):
@@ -31,6 +37,10 @@ class Part(NamedTuple):
 
     kind: str
     text: str
+
+    @property
+    def html(self) -> SafeString:
+        return format_html(MARKS[self.kind], self.text)
 
 
 def difference(old: str, new: str) -> list[Part]:

@@ -117,7 +117,11 @@ def text_of(response):
 
 
 def markup_of(response):
-    return " ".join(response.content.decode().split())
+    """The page in one line, without the indentation at the start and the end of each element."""
+    page = re.sub(r"\s+>", ">", response.content.decode())
+    page = re.sub(r"(<\w[^>]*>)\n\s*", r"\1", page)
+    page = re.sub(r"\n\s*</", "</", page)
+    return " ".join(page.split())
 
 
 @pytest.fixture

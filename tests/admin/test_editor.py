@@ -65,7 +65,7 @@ def test_own_page_tells_the_last_changes_and_how_code_reads_it(editor, elsewhere
         rf"carol today {TIME} 20 → to 30 Undo today {TIME} bob today {TIME} 10 \(default", page
     )
     assert "config.LIMIT" in page
-    assert re.search(r"Changed from the default \(carol, today [^)]*\) &middot; Default: 10", page)
+    assert re.search(r"Changed from the default \(carol, today [^)]*\) · Default: 10", page)
     assert "The default in the code" in editor.text(f"{EDIT}?name=NOTE")
 
 

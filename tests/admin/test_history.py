@@ -71,7 +71,7 @@ def test_entry_tells_who_when_from_where_why_and_what(editor):
     page = editor.get(HISTORY)
     expected = text_of(page)
     assert "bob today" in expected
-    assert "API &middot; Compare" in expected
+    assert "API · Compare" in expected
     assert "A &lt;b&gt;sale&lt;/b&gt;" in expected
     assert "LIMIT 10 (default) → to 20" in expected
     assert "OPEN on (default) → to off" in expected

@@ -13,7 +13,7 @@ from raft_config.proposals import cancel_schedule, edit_schedule, end_now
 
 from ..support.html_forms import read_form
 from ..transcripts.pages import read_page
-from .conftest import HISTORY, LIMIT, ORDERS, SCHEDULES, SETTINGS, changed, text_of
+from .conftest import HISTORY, LIMIT, ORDERS, SCHEDULES, SETTINGS, changed, markup_of, text_of
 from .test_plans import at, offers, plan, served, typed
 
 
@@ -122,7 +122,7 @@ def test_a_correction_can_be_requested_or_made_in_an_emergency(
     declared = {**SETTINGS, "LIMIT": Setting(10, approval=True)}
     settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
     question = editor.send(LIMIT, 200, LIMIT="5", expires_at=typed(2))
-    assert f'name="{button}" value="correct"' in question.text
+    assert f'name="{button}" value="correct"' in markup_of(question)
 
     editor.send_again(question, comment="A typo", **{button: "correct"})
     for request in approvals.open_requests():

@@ -24,7 +24,7 @@ from raft_config.writing.plan import ChangePlan
 from raft_config.writing.reverts import plan_restore, plan_revert
 
 from ..support.html_forms import read_form
-from .conftest import HISTORY, LIMIT, LIST, SCHEDULES, changed, text_of
+from .conftest import HISTORY, LIMIT, LIST, SCHEDULES, changed, markup_of, text_of
 
 START = timezone.now().replace(microsecond=0) + timedelta(days=1)
 API = "/api/settings/"
@@ -67,7 +67,7 @@ def test_the_page_draws_a_bar_only_where_there_is_a_plan(editor):
 
     page = editor.get(LIMIT)
 
-    assert re.findall(r"raft-width.*?<bdi>\W*(\d+)", page.content.decode()) == ["10", "35", "10"]
+    assert re.findall(r"raft-width.*?<bdi>\W*(\d+)", markup_of(page)) == ["10", "35", "10"]
     assert "never takes effect" in text_of(page)
     assert "never takes effect" in editor.text(SCHEDULES)
     assert "Scheduled: 35 from" in editor.text(LIST)
@@ -179,7 +179,7 @@ def test_an_overlap_of_two_settings_has_their_bars_and_one_warning(editor):
     page = editor.send(f"{SCHEDULES}{plan(50, 11, 12, SITE_NAME='Flash')}/edit/", 200, **times)
 
     assert page.content.decode().count("raft-note") == 1
-    assert re.findall(r'<li>(\w*)<ol class="raft-plan-bar"', page.content.decode()) == [
+    assert re.findall(r'<li>(\w*) ?<ol class="raft-plan-bar"', markup_of(page)) == [
         "LIMIT",
         "SITE_NAME",
     ]
@@ -394,7 +394,7 @@ def test_a_sale_under_a_former_name_keeps_its_end_on_the_page(editor, settings):
 
     page = editor.get(f"{LIST}edit/?name=CAP")
 
-    assert re.findall(r"raft-width.*?<bdi>\W*(\d+)", page.content.decode()) == ["20", "10"]
+    assert re.findall(r"raft-width.*?<bdi>\W*(\d+)", markup_of(page)) == ["20", "10"]
     assert "Then back to 10." in text_of(editor.send_again(page, **{"value-CAP": "21"}))
 
 

@@ -162,7 +162,7 @@ def test_edit_needs_its_approval_but_the_offered_take_back_does_not(
 def test_page_says_who_keeps_the_value_after_a_take_back(editor):
     editor.send(LIMIT, if__2="staff", then__2="20")
     rollouts.take_back("LIMIT")
-    note = "</strong></p><p>The new value stays, without a guard, for staff.</p>"
+    note = "</strong></p> <p>The new value stays, without a guard, for staff.</p>"
     assert note in markup_of(editor.get(LIMIT))
 
 

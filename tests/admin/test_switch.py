@@ -107,7 +107,7 @@ def test_editor_hears_before_and_after_saving_that_conditions_remain(editor):
 @pytest.mark.slow
 def test_button_of_what_is_no_flag_says_what_everybody_gets_and_asks_first(editor):
     config.set("LIMIT", Conditional(30, {"staff": 0}))
-    assert f'href="{OFF}LIMIT">Give everybody 30<' in markup_of(editor.get(LIST))
+    assert f'href="{OFF}LIMIT">Give everybody 30 <' in markup_of(editor.get(LIST))
     assert 'value="Give everybody 30"' in markup_of(editor.get(OFF + "LIMIT"))
     assert config.context(staff=True).LIMIT == 0
     text = text_of(editor.send(OFF + "LIMIT"))

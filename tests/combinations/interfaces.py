@@ -647,4 +647,4 @@ def read_in_admin():
 def _read_page(url):
     response = client.get(url)
     assert response.status_code == 200
-    return response.content.decode()
+    return " ".join(response.content.decode().split())
