@@ -555,7 +555,8 @@ def read_timeline(interface, name):
             history.timeline(name)
         )
     if interface == "admin":
-        bar = re.findall(r"raft-width.*?<bdi>(.*?)</bdi>", _read_page(f"{LIST}edit/?name={name}"))
+        page = _read_page(f"{LIST}edit/?name={name}")
+        bar = re.findall(r"raft-width.*?<bdi>(.*?)</bdi>", page, re.DOTALL)
         for shown, span in zip(bar, spans if spans[1:] else (), strict=True):
             value = span.get("rolls_out", span["value"])
             assert re.search(_as_in_bar(value), shown), f"the bar says {bar}, and not {spans}"
@@ -647,4 +648,4 @@ def read_in_admin():
 def _read_page(url):
     response = client.get(url)
     assert response.status_code == 200
-    return " ".join(response.content.decode().split())
+    return response.content.decode()
