@@ -19,8 +19,9 @@ PIP_INSTALL := $(PYTHON) -m pip install -qq --disable-pip-version-check
 COVERED_BY := tests/core tests/simulation tests/storage tests/cluster/test_consistency_check.py tests/writing/test_replicate.py
 # One order, so that a run can be repeated; pytest by itself draws a new one each time.
 REPEATABLE := --hypothesis-profile quick --randomly-seed=1
-# These folders have no quick test, and each worker would import them for nothing.
-LEFT_OUT := --ignore=tests/browser --ignore=tests/e2e --ignore=tests/installed --ignore=tests/remedies
+# These folders and files have no quick test, and each worker would import them for nothing.
+MARKED_FILES = $(shell grep -lE '^pytestmark = .*mark\.(long|slow)' tests/*/test_*.py)
+LEFT_OUT = $(addprefix --ignore=,tests/browser tests/e2e tests/installed tests/remedies $(MARKED_FILES))
 QUICK := -m "not long and not slow"
 
 # djLint needs Python 3.11, and its older releases format differently.
@@ -35,7 +36,7 @@ demo: $(RUNS)
 # Three workers on two cores, because tests also wait. .ci/run has the slow tests, and those that
 # need a server or a browser.
 test: $(INSTALLED)
-	$(PYTHON) -m pytest -n 3 --dist worksteal $(QUICK) $(LEFT_OUT) $(REPEATABLE)
+	@$(PYTHON) -m pytest -n 3 --dist worksteal $(QUICK) $(LEFT_OUT) $(REPEATABLE)
 
 # pytest comes last: its closing line, after the coverage report, is the verdict.
 check: $(INSTALLED)

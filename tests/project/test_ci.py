@@ -2,7 +2,6 @@
 
 import json
 import os
-import re
 import shlex
 import subprocess
 import sys
@@ -25,8 +24,8 @@ SERVERS = {
 
 
 def make_variable(name):
-    makefile = (ROOT / "Makefile").read_text()
-    return shlex.split(re.search(f"^{name} := (.*)", makefile, re.MULTILINE)[1])
+    rule = f"value: ; $(info $({name}))"
+    return shlex.split(output_of("make", "--silent", "--eval", rule, "value"))
 
 
 def calls_of_pytest():
