@@ -15,6 +15,7 @@ from raft_config import compat
 from raft_config.process import poll_connection, refresher, time_limits
 
 from . import settings as test_settings
+from .support.kept_connection import kept_connection
 from .support.quick_commands import quick_commands
 from .support.quick_flush import quick_flush
 from .support.quick_starts import quick_starts
@@ -123,6 +124,12 @@ def _no_file_left_behind():
 @pytest.fixture(scope="session", autouse=True)
 def _nothing_is_built_twice():
     with quick_flush(), quick_commands():
+        yield
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _connection_is_kept(request):
+    with kept_connection(request.path.parent.name):
         yield
 
 

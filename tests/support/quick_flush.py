@@ -7,6 +7,7 @@ those that `migrate` has made are kept. A test that calls `flush` itself gets th
 from __future__ import annotations
 
 from contextlib import contextmanager
+from itertools import compress
 from unittest import mock
 
 from django.apps import apps
@@ -38,8 +39,18 @@ def _flush(test):
 
 def _empty_tables(connection):
     names = connection.introspection.django_table_names(only_existing=True, include_views=False)
-    emptied = [name for name in names if name not in KEPT]
-    connection.ops.execute_sql_flush(connection.ops.sql_flush(no_style(), emptied))
+    emptied = _tables_with_rows(connection, sorted(set(names) - KEPT))
+    if emptied:
+        connection.ops.execute_sql_flush(connection.ops.sql_flush(no_style(), emptied))
+
+
+def _tables_with_rows(connection, names):
+    if connection.vendor != "sqlite" or not names:
+        return names  # PostgreSQL truncates a table only together with all that refer to it
+    questions = ", ".join(f'EXISTS (SELECT 1 FROM "{name}")' for name in names)  # noqa: S608 - ours
+    with connection.cursor() as cursor:
+        cursor.execute(f"SELECT {questions}")
+        return list(compress(names, cursor.fetchone()))
 
 
 def _restore_permissions(connection):
