@@ -12,9 +12,8 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import suppress
 from dataclasses import dataclass, replace
-from functools import cached_property, partial
+from functools import partial
 from itertools import groupby
 from typing import Any, Final, NamedTuple
 
@@ -24,14 +23,12 @@ from django.utils.translation import gettext as _
 from django.utils.translation import ngettext
 
 from ..live.setting_state import SettingState, state_in
-from ..schema import MASK, Conditional, SchemaError, Setting, display, for_everybody, shorten
+from ..schema import MASK, Setting, display, shorten
 from ..schema.conditions import Condition
 from ..schema.conditions.localized import audience, phrase
 from ..schema.differences import NEW, OLD, SAME, Part, difference, shortened
-from ..schema.formatting import written_text
+from .comparison import MAX_SHORT, DisplayValue, Side, edited_rules, side_of
 
-MAX_SHORT: Final = 60
-"""Two values up to this many characters are shown in full. Longer ones show only what differs."""
 MAX_COMPARED_BY_WORD: Final = 100
 """If a rule has more operands than this, only the added and removed operands are listed."""
 NAMED_OPERANDS: Final = 3
@@ -123,34 +120,6 @@ class _Clause(NamedTuple):
 
 
 @dataclass(frozen=True)
-class _DisplayValue:
-    """A value for display. Values are compared by `key`, because `text` may be masked."""
-
-    write: Callable[[], str]
-    key: str
-    is_default: bool = False
-    items: Sequence[Any] | None = None
-    """The items, if the value is a list that is not masked."""
-
-    @cached_property
-    def text(self) -> str:
-        """Formatted lazily, because two long lists are compared by their items instead."""
-        return self.write()
-
-    @property
-    def is_long(self) -> bool:
-        return len(self.items or ()) > MAX_SHORT or len(self.text) > MAX_SHORT
-
-
-class _Side(NamedTuple):
-    """The setting before or after the change."""
-
-    base: _DisplayValue
-    rules: dict[Condition, _DisplayValue]
-    salt: str = ""
-
-
-@dataclass(frozen=True)
 class _Summarizer:
     before: SettingState
     after: SettingState
@@ -165,8 +134,8 @@ class _Summarizer:
         if before.is_off and after.is_off and before.value_text == after.value_text:
             # A temporary value has ended while the setting is off. Compare the values that apply
             # while it is off, which have no rules.
-            old = _Side(self._side(before.meanwhile_text).base, {})
-            new = _Side(self._side(after.meanwhile_text).base, {})
+            old = Side(self._side(before.meanwhile_text).base, {})
+            new = Side(self._side(after.meanwhile_text).base, {})
         clauses = [
             *self._describe_switch(),
             *self._describe_rollout(),
@@ -189,31 +158,8 @@ class _Summarizer:
         if before.is_off and after.is_off:
             yield _Clause(_("still switched off"))
 
-    def _side(self, text: str | None) -> _Side:
-        setting = self.after.setting
-        if text is not None:
-            decoded = written_text(self.after.name, text, self._decoded)
-            if isinstance(decoded, str):  # the mask, or a value that no declaration can decode
-                return _Side(_DisplayValue(lambda: decoded, text), {})
-            return decoded
-        if setting is None or setting.is_secret:
-            return _Side(_DisplayValue(lambda: _("default"), ""), {})
-        default = self._decoded(setting, setting.default).base
-        return _Side(replace(default, is_default=True), {})
-
-    def _decoded(self, setting: Setting[Any], decoded: Any) -> _Side:
-        def for_display(value: Any) -> _DisplayValue:
-            key = repr(value)  # because True == 1
-            with suppress(SchemaError):  # a default need not be storable
-                key = repr(setting.to_json(value))
-            items = value if isinstance(value, list | tuple) and not setting.is_secret else None
-            return _DisplayValue(lambda: self.style.write(setting, value), key, items=items)
-
-        if not isinstance(decoded, Conditional):
-            return _Side(for_display(decoded), {})
-        rules = {condition: for_display(value) for _text, condition, value in decoded.rules}
-        base = for_display(for_everybody(decoded))
-        return _Side(base, rules, salt=decoded.salt if decoded.has_shares else "")
+    def _side(self, text: str | None) -> Side:
+        return side_of(self.after.name, text, self.style.write)
 
     def _describe_switch(self) -> Iterator[_Clause]:
         if self.before.is_off != self.after.is_off:
@@ -241,12 +187,10 @@ class _Summarizer:
             is_finished = old.is_finished_by(new_text)  # otherwise it may only be interrupted
             yield _Clause(_("roll-out finished") if is_finished else _("roll-out stopped"))
 
-    def _describe_rules(self, old: _Side, new: _Side) -> Iterator[_Clause]:
+    def _describe_rules(self, old: Side, new: Side) -> Iterator[_Clause]:
         """Describe the new rules from top to bottom, and then the rules that were removed."""
         removed = {rule: value for rule, value in old.rules.items() if rule not in new.rules}
-        edited: dict[tuple[object, str], list[Condition]] = {}
-        for rule, value in removed.items():
-            edited.setdefault((_structure(rule), value.key), []).append(rule)
+        edited = edited_rules(old, new)
         kept = []
         for rule, value in new.rules.items():
             if rule in old.rules:
@@ -255,8 +199,8 @@ class _Summarizer:
                     who = self._audience(rule)
                     for change in self._changes(old.rules[rule], value):
                         yield _Clause(_("for %(who)s: %(change)s"), {"who": who, "change": change})
-            elif candidates := edited.get((_structure(rule), value.key)):
-                earlier = candidates.pop(0)
+            elif rule in edited:
+                earlier = edited[rule]
                 kept.append(earlier)
                 del removed[earlier]
                 if list_edits := self._describe_list_edit(earlier, rule):
@@ -305,7 +249,7 @@ class _Summarizer:
         facts["who"] = self._audience(Condition(new.comparisons))
         return _Clause(_("share %(change)s for %(who)s"), facts)
 
-    def _describe_base(self, old: _Side, new: _Side) -> Iterator[_Clause]:
+    def _describe_base(self, old: Side, new: Side) -> Iterator[_Clause]:
         if old.base.key == new.base.key:
             return
         if not new.rules:
@@ -314,13 +258,13 @@ class _Summarizer:
         for change in self._changes(old.base, new.base):
             yield _Clause(_("for everybody else: %(change)s"), {"change": change})
 
-    def _changes(self, old: _DisplayValue, new: _DisplayValue) -> list[str]:
+    def _changes(self, old: DisplayValue, new: DisplayValue) -> list[str]:
         return [
             self.style.fill(template, **facts)
             for template, facts in self._describe_replacement(old, new)
         ]
 
-    def _describe_replacement(self, old: _DisplayValue, new: _DisplayValue) -> Iterator[_Clause]:
+    def _describe_replacement(self, old: DisplayValue, new: DisplayValue) -> Iterator[_Clause]:
         """Describe a replaced value: both values in full if they are short, else the difference."""
         by_item: list[_Clause] = []
         if old.is_long or new.is_long:
@@ -339,7 +283,7 @@ class _Summarizer:
         if new.is_default:
             yield from self._back_to_default()
 
-    def _describe_items(self, old: _DisplayValue, new: _DisplayValue) -> Iterator[_Clause]:
+    def _describe_items(self, old: DisplayValue, new: DisplayValue) -> Iterator[_Clause]:
         """Describe the items added to or removed from a list.
 
         Yield nothing if the values are not lists, or if only the order differs.
@@ -366,7 +310,7 @@ class _Summarizer:
             return self.style.by_word(parts)
         return self.style.between(*self.style.pair(old, new))
 
-    def _mark_default(self, value: _DisplayValue, written: str) -> str:
+    def _mark_default(self, value: DisplayValue, written: str) -> str:
         if not (value.is_default and self.style.marks_defaults):
             return written
         return self.style.fill(_("%(value)s (default)"), value=written)
@@ -393,11 +337,6 @@ def _share_phrase(rule: Condition) -> str:
     """The rule's share in words, without its comparisons."""
     shares = tuple(clause for clause in rule.clauses if clause.is_share)
     return phrase(Condition(shares))
-
-
-def _structure(rule: Condition) -> Sequence[tuple[str, str]]:
-    """The attributes and operators of a rule, which survive an edit of its share or operands."""
-    return tuple((part.attribute, part.operator.removesuffix(" one of")) for part in rule.clauses)
 
 
 def _long_difference(old: str, new: str) -> list[Part]:

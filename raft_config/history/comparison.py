@@ -1,0 +1,96 @@
+"""Prepares the two sides of a change for comparing them, in a summary or rule by rule."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from functools import cached_property, partial
+from typing import Any, Final, NamedTuple
+
+from django.utils.translation import gettext as _
+
+from ..schema import Conditional, SchemaError, Setting, for_everybody, setting_of
+from ..schema.conditions import Condition
+from ..schema.formatting import written_text
+
+MAX_SHORT: Final = 60
+"""Two values up to this many characters are shown in full. Longer ones show only what differs."""
+
+WriteValue = Callable[[Setting[Any], Any], str]
+
+
+@dataclass(frozen=True)
+class DisplayValue:
+    """A value for display. Values are compared by `key`, because `text` may be masked."""
+
+    write: Callable[[], str]
+    key: str
+    is_default: bool = False
+    items: Sequence[Any] | None = None
+    """The items, if the value is a list that is not masked."""
+
+    @cached_property
+    def text(self) -> str:
+        """Formatted lazily, because two long lists are compared by their items instead."""
+        return self.write()
+
+    @property
+    def is_long(self) -> bool:
+        return len(self.items or ()) > MAX_SHORT or len(self.text) > MAX_SHORT
+
+
+class Side(NamedTuple):
+    """The setting before or after the change."""
+
+    base: DisplayValue
+    rules: dict[Condition, DisplayValue]
+    salt: str = ""
+
+
+def side_of(name: str, text: str | None, write: WriteValue) -> Side:
+    """Decode one side of a change. None stands for the default. A masked value has no rules."""
+    if text is not None:
+        decoded = written_text(name, text, partial(_decoded_side, write))
+        if isinstance(decoded, str):  # the mask, or a value that no declaration can decode
+            return Side(DisplayValue(lambda: decoded, text), {})
+        return decoded
+    setting = setting_of(name)
+    if setting is None or setting.is_secret:
+        return Side(DisplayValue(lambda: _("default"), ""), {})
+    default = _decoded_side(write, setting, setting.default).base
+    return Side(replace(default, is_default=True), {})
+
+
+def _decoded_side(write: WriteValue, setting: Setting[Any], decoded: Any) -> Side:
+    def for_display(value: Any) -> DisplayValue:
+        key = repr(value)  # because True == 1
+        with suppress(SchemaError):  # a default need not be storable
+            key = repr(setting.to_json(value))
+        items = value if isinstance(value, list | tuple) and not setting.is_secret else None
+        return DisplayValue(lambda: write(setting, value), key, items=items)
+
+    if not isinstance(decoded, Conditional):
+        return Side(for_display(decoded), {})
+    rules = {condition: for_display(value) for _text, condition, value in decoded.rules}
+    base = for_display(for_everybody(decoded))
+    return Side(base, rules, salt=decoded.salt if decoded.has_shares else "")
+
+
+def edited_rules(old: Side, new: Side) -> dict[Condition, Condition]:
+    """Map each rule of which only the share or the operands were edited to its old condition."""
+    candidates: dict[tuple[object, str], list[Condition]] = {}
+    for rule, value in old.rules.items():
+        if rule not in new.rules:
+            candidates.setdefault((_structure(rule), value.key), []).append(rule)
+    edited = {}
+    for rule, value in new.rules.items():
+        similar = candidates.get((_structure(rule), value.key))
+        if similar and rule not in old.rules:
+            edited[rule] = similar.pop(0)
+    return edited
+
+
+def _structure(rule: Condition) -> Sequence[tuple[str, str]]:
+    """The attributes and operators of a rule, which survive an edit of its share or operands."""
+    return tuple((part.attribute, part.operator.removesuffix(" one of")) for part in rule.clauses)
