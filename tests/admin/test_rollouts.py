@@ -36,7 +36,8 @@ def test_editor_starts_it_with_the_suggested_steps_and_moves_it_on_to_everybody(
     assert "Running. Step 1 of 3" in press(editor, "continue")
     assert "The guard cannot tell yet." in press(editor, "next")
     assert "Give it to everybody" in press(editor, "next")
-    assert "The last roll-out: Finished." in press(editor, "next")
+    question = editor.send(PAGE, 200, action="next")
+    assert "The last roll-out: Finished." in text_of(editor.send_again(question))
     assert (config.LIMIT, rollouts.status("LIMIT").changes[0].note.user) == (20, "admin")
 
 
@@ -91,6 +92,32 @@ def test_step_that_the_guard_holds_comes_first_in_the_list_and_refreshes_with_it
     part = editor.get(f"{LIST}rollout/progress/?name=LIMIT")
     assert "<html" not in markup_of(part)
     assert f"The step waits. {rollouts.status('LIMIT').waiting_for}" in text_of(part)
+
+
+def test_giving_it_to_everybody_asks_first_while_the_guard_cannot_tell(editor):
+    rollouts.start("LIMIT", 20, [("50 %", "1h")])
+    question = editor.send(PAGE, 200, action="next", comment="It looks good")
+    assert "The guard cannot tell yet." in text_of(question)
+    assert not rollouts.status("LIMIT").is_over
+    for _ in range(2):  # a double click
+        editor.send_again(question)
+    assert config.LIMIT == 20
+    assert "It looks good" in history.latest()["LIMIT"].note.comment
+
+
+def test_answer_to_that_question_does_not_undo_a_take_back(editor):
+    rollouts.start("LIMIT", 20, [("50 %", "1h")])
+    question = editor.send(PAGE, 200, action="next")
+    rollouts.take_back("LIMIT")
+    assert "No roll-out of LIMIT is under way" in text_of(editor.send_again(question, 200))
+    assert config.LIMIT == 10
+
+
+@pytest.mark.parametrize(("step", "guard"), [("50 %", False), ("staff", True)])
+def test_step_that_no_guard_watches_is_finished_without_a_question(editor, step, guard):
+    rollouts.start("LIMIT", 20, [(step, "1h")], guard=guard)
+    editor.post(PAGE, editor.form(PAGE) | {"action": "next"})
+    assert config.LIMIT == 20
 
 
 def test_buttons_say_when_they_only_file_a_request_and_the_page_shows_it(editor, settings):

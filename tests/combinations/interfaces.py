@@ -148,12 +148,16 @@ def _press_save(page, typed=None, *, shown=None):
     )
 
 
+def _asks_to_confirm(page):
+    warns_of_another_plan = b'name="_reviewed"' in page and b"raft-note" in page
+    return warns_of_another_plan or b"Finish the roll-out of" in page
+
+
 def _admin(page, typed=None, *, reading="interrupt", **options):
     response = _press_save(page, typed, **options)
     if b"raft-reading" in response.content:
         response = _press_save(page, {"_offer": reading}, shown=response)
-    # The review warns of another plan: save as it is.
-    elif b'name="_reviewed"' in response.content and b"raft-note" in response.content:
+    elif _asks_to_confirm(response.content):
         response = _press_save(page, shown=response)
     assert response.status_code == 302, response.content.decode().partition('id="content"')[2]
     answers.append(response)

@@ -14,6 +14,7 @@ from django.utils.translation import gettext as _
 
 from ...exceptions import CommandError, RaftConfigError
 from ...rollouts import changes
+from ...rollouts.guard import GuardOutcome
 from ...rollouts.progress import status
 from ...schema import display, label_of
 from ...writing.delivery import catch_up
@@ -74,12 +75,44 @@ class RolloutPage(SavingView):
     def submit(self) -> HttpResponseBase:
         form = self.form
         sent = {key: value for key, value in form.cleaned_data.items() if key != "comment"}
-        if self.action is None:  # a start is reviewed first
-            if "reviewed" not in self.request.POST:
-                return self._review()
-            if not self.validate_reason([self.name]):
-                return self._review()
+        if self.action is None and not self._is_reviewed():  # a start is reviewed first
+            return self._review()
+        if self._overrules_guard and not self._is_reviewed():
+            return self._ask_before_finishing()
         return self.save(self._latest_plan, [self.name], form.request_id(sent))
+
+    def _is_reviewed(self) -> bool:
+        return "reviewed" in self.request.POST and self.validate_reason([self.name])
+
+    @property
+    def _overrules_guard(self) -> bool:
+        """Whether the action gives everybody a value that the guard has not found harmless yet."""
+        current = self.details.rollout
+        if self.action != changes.NEXT or current is None or self.details.is_off:
+            return False
+        if current.index != self.form.cleaned_data["index"]:  # saving reports the conflict
+            return False
+        if not (current.rollout.is_at_last_step and current.rollout.has_guard):
+            return False
+        return current.verdict.outcome not in (GuardOutcome.PASSES, GuardOutcome.UNWATCHED)
+
+    def _ask_before_finishing(self) -> HttpResponseBase:
+        return self.render(
+            "rollout_finish",
+            _("Finish the roll-out of %s?") % label_of(self.name),
+            INVALID if self.form.errors else None,
+            review=self.review_requirements([self.name]),
+            typed=self._reviewed_fields(),
+            back_url=self.next_url([self.name]),
+            **rollout_section(self.details),
+        )
+
+    def _reviewed_fields(self) -> list[tuple[str, str]]:
+        """The hidden fields with which a review page sends the same form again, confirmed."""
+        left_out = {*self.form.carries(), "comment", "reviewed"}
+        posted = posted_fields(self.request.POST)
+        typed = [(name, value) for name, value in posted if name not in left_out]
+        return [*typed, ("reviewed", "1")]
 
     def report_saved(self, outcome: Outcome) -> None:
         if self.action:
@@ -113,12 +146,6 @@ class RolloutPage(SavingView):
             preview = ChangePreview(self._plan(), Period(), stored_values(), self.request.user)
         except (ValidationError, CommandError) as error:
             return self.handle_error(error)
-        left_out = {*self.form.carries(), "comment", "reviewed"}
-        typed = [
-            (name, value)
-            for name, value in posted_fields(self.request.POST)
-            if name not in left_out
-        ]
         return self.render(
             "rollout_review",
             _("Review: roll-out of %s") % label_of(self.name),
@@ -127,7 +154,7 @@ class RolloutPage(SavingView):
             timeline=timeline_steps(preview.plan.rollouts[self.name].steps, time.time()),
             consequences=preview.consequences,
             review=self.review_requirements([self.name]),
-            typed=[*typed, ("reviewed", "1")],
+            typed=self._reviewed_fields(),
         )
 
     def handle_error(self, error: RaftConfigError | ValidationError) -> HttpResponseBase:
