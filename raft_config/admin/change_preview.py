@@ -14,12 +14,12 @@ from ..cluster.report import status
 from ..conf import get_config
 from ..core.state import Leader
 from ..history.change_summary import Style, summarize
-from ..history.timeline_text import MAX_QUOTED, MAX_SPANS, Wording
+from ..history.timeline_text import MAX_QUOTED, MAX_SPANS
 from ..live.setting_state import state_in
-from ..schema import declared, display, label_of
+from ..schema import declared, display, label_of, labels_of
 from ..schema.differences import SAME
 from ..schema.wording import isolated
-from ..state_machine import Value
+from ..state_machine import Value, is_off
 from ..writing.consequences import OVERLAP_WARNINGS, Consequence, ConsequenceKind
 from ..writing.differences import Difference
 from ..writing.plan import ChangePlan
@@ -27,7 +27,9 @@ from ..writing.schedule_changes import Replacement
 from ..writing.trial import Clash, Present
 from .changes import Step, coming_step
 from .forms.why_and_when import Period
-from .times import in_words, moment
+from .switched_off import with_missed_changes
+from .timing import timing_in_words
+from .wording import BRIEF, MAX_NAMED, WORDING
 
 ASKS_FOR_EFFECT: Final = "_effect"
 """The field that admin.js posts while the user types, to get the sentence beside Save."""
@@ -42,7 +44,6 @@ class _LineStyle(Style):
         return isolated(super().value(text, kind))
 
 
-WORDING: Final = Wording(time=lambda at: in_words(moment(at)), name=label_of, isolates=True)
 _LINE: Final = _LineStyle(width=MAX_QUOTED, marks_defaults=False)
 
 
@@ -56,7 +57,10 @@ class EffectsInWords:
         times: Sequence[object],
     ) -> None:
         """`times` holds the start and the end of the change."""
-        self.consequences = list(consequences)
+        self.switched_off = {
+            name for name, old, new in differences if is_off(new) and not is_off(old)
+        }
+        self.consequences = with_missed_changes(consequences, self.switched_off)
         self.is_temporary = bool(times[1])
         if any(times) and (warning := missing_driver()):
             self.consequences.append(Consequence(ConsequenceKind.NOT_ON_TIME, "", warning))
@@ -94,28 +98,36 @@ class EffectsInWords:
             lines.append(ngettext("and %(more)s more", "and %(more)s more", more) % {"more": more})
         return lines
 
+    def summary(self, max_words: int) -> str:
+        """What changes, in as much detail as fits: both values, the new ones, or only the names."""
+        names = sorted(self.texts)
+        if len(names) <= MAX_LINES:
+            new_values = [_new_value_line(name, self.texts[name]) for name in names]
+            for lines in (self.lines(), new_values):
+                text = "; ".join(lines)
+                if len(text.split()) <= max_words:
+                    return text
+        more = len(names[MAX_NAMED:])
+        text = labels_of(names[:MAX_NAMED])
+        if more:
+            text += " " + ngettext("and %(more)s more", "and %(more)s more", more) % {"more": more}
+        return text
+
     @property
     def clashes(self) -> list[Clash]:
         return [clash for consequence in self.consequences for clash in consequence.clashes]
 
     def sentence(self) -> str:
-        """The consequences other than warnings; "" for a permanent change that applies at once."""
-        timelines = [
-            consequence.timeline for consequence in self.consequences if consequence.timeline
-        ]
-        # If nothing else is scheduled, the period and the value that returns afterwards already
-        # describe the whole timeline.
-        needs_timeline = any(
-            len(timeline.plans) > 1 and len(timeline.spans) > 1 for timeline in timelines
-        )
-        left_out = _IN_TIMELINE if needs_timeline else {ConsequenceKind.TIMELINE}
+        """When the change applies, and for how long; "" if it applies at once and permanently."""
         sentences = []
-        for consequence in without_replaced(self.consequences):
-            if consequence.is_warning or consequence.kind in left_out:
-                continue
-            if consequence.timeline and not consequence.bar:
-                continue
-            sentences.append(consequence.text)
+        if self.switched_off:
+            sentences.append(_("The switch-off lasts until somebody presses “Resume”."))
+        if timing := timing_in_words(self.consequences, len(self.texts)):
+            sentences.append(timing)
+        for consequence in self.consequences:
+            lists_steps = consequence.then is not None  # the setting's page shows them
+            if consequence.kind is ConsequenceKind.ROLLOUT and not lists_steps:
+                sentences.append(consequence.text)
         return " ".join(sentences)
 
 
@@ -200,9 +212,13 @@ def _line(name: str, old_text: str | None, new_text: str | None, *, is_temporary
     return f"{label}{separator}{change}"
 
 
+def _new_value_line(name: str, text: str | None) -> str:
+    return f"{label_of(name)} → {BRIEF.served(state_in(name, text))}"
+
+
 def quoted(name: str, text: str | None) -> str:
     """An encoded value, formatted for use in a sentence. None stands for the default."""
-    return WORDING.quoted(state_in(name, text))
+    return BRIEF.quoted(state_in(name, text))
 
 
 def missing_driver() -> str:

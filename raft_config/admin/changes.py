@@ -18,9 +18,10 @@ from ..approvals import requests
 from ..history import records
 from ..history.change_summary import summarize
 from ..history.comments import comment_in_words
+from ..history.comparison import Side, side_of
 from ..history.forecast import forecast
 from ..history.timeline_text import PLAIN
-from ..live.setting_state import state_in
+from ..live.setting_state import SettingState, state_in
 from ..node.node import get_node
 from ..schema import (
     Setting,
@@ -41,7 +42,9 @@ from ..state_machine.state import Plan
 from ..writing.gate import WITHOUT_APPROVAL
 from ..writing.undo import can_undo_schedule_change, is_too_late_to_undo
 from .differences import HtmlStyle
+from .rule_lines import RuleLine, compare_rules
 from .times import in_words, moment, with_zone
+from .wording import MAX_NAMED
 
 ORIGINS: Final[Mapping[str, Any]] = {
     Origin.ADMIN: gettext_lazy("admin"),
@@ -59,7 +62,6 @@ ORIGINS: Final[Mapping[str, Any]] = {
 
 RowKind = Literal["made", "planned", "cancelled", "running", "interrupted", "request"]
 
-MAX_NAMED: Final = 3
 MAX_QUOTED: Final = 80
 MAX_STEPS: Final = 20
 """The most settings that one row of the history lists; an import may change thousands."""
@@ -102,8 +104,49 @@ class Step:
     @property
     def has_rules(self) -> bool:
         """Whether the old or the new value has conditions or is switched off."""
-        states = (state_in(self.name, text) for text in self.texts)
-        return any(state.is_off or state.conditional for state in states)
+        return any(state.is_off or state.conditional for state in self._states)
+
+    @cached_property
+    def _states(self) -> list[SettingState]:
+        return [state_in(self.name, text) for text in self.texts]
+
+    @cached_property
+    def _sides(self) -> list[Side]:
+        return [side_of(self.name, state.value_text, self.style.write) for state in self._states]
+
+    @property
+    def was_off(self) -> bool:
+        return self._states[0].is_off
+
+    @property
+    def is_off(self) -> bool:
+        return self._states[1].is_off
+
+    @cached_property
+    def rule_lines(self) -> list[RuleLine]:
+        """Each rule, marked with what happens to it; [] if neither value has rules to show."""
+        old, new = self._sides
+        return compare_rules(old, new) if old.rules or new.rules else []
+
+    @cached_property
+    def old_rule_lines(self) -> list[RuleLine]:
+        """The rules before the change, unmarked."""
+        old, _new = self._sides
+        return compare_rules(old, old) if old.rules else []
+
+    @property
+    def needs_summary(self) -> bool:
+        """Whether `marked` says something about the rules that is hard to see in `rule_lines`."""
+        if not (self.has_rules and self.is_change):
+            return False
+        before, after = self._states
+        if before.is_off or after.is_off or before.rollout != after.rollout:
+            return True
+        old, new = self._sides
+        if old.salt and new.salt and old.salt != new.salt:
+            return True
+        changed = [line for line in self.rule_lines if line.kind != "same"]
+        return not changed or any(line.length > self.style.width for line in changed)
 
     @property
     def columns(self) -> tuple[list[Part], list[Part]]:

@@ -10,11 +10,23 @@ from django.utils.translation import gettext as _
 
 from ..history.change_summary import Style
 from ..schema import shorten
-from ..schema.differences import MARKS, OLD, SAME, Part, shortened
+from ..schema.differences import MARKS, NEW, OLD, SAME, Part, shortened
 
 ARROW: Final = (
     '<span class="raft-arrow" aria-hidden="true">→</span><span class="visually-hidden">{}</span>'
 )
+
+
+def inline_difference(parts: list[Part]) -> str:
+    """All parts in HTML, with an arrow from each old part to the new one that replaces it."""
+    marked = ""
+    previous_kind = SAME
+    for part in parts:
+        if previous_kind == OLD and part.kind == NEW:
+            marked += format_html(" {} ", format_html(ARROW, _("to")))
+        marked += format_html("<bdi>{}</bdi>", part.html)
+        previous_kind = part.kind
+    return SafeString(marked)
 
 
 class HtmlStyle(Style):

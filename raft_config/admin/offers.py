@@ -21,8 +21,9 @@ from ..writing.overlaps import as_correction
 from ..writing.plan import ChangePlan
 from ..writing.schedule_changes import Replacement, utc_datetime
 from ..writing.trial import Present
-from .change_preview import WORDING, ChangePreview, without_repetitions, without_replaced
+from .change_preview import ChangePreview, without_repetitions, without_replaced
 from .saving import WITHOUT_APPROVAL
+from .wording import WORDING
 
 CHOSEN_OFFER: Final = "_offer"
 """The `name` of the offers' submit buttons. Each button's value is the key of its offer."""

@@ -30,12 +30,13 @@ from ..writing.rescheduling import Rescheduling
 from ..writing.schedule_changes import Replacement
 from .base import PageAdmin
 from .carried_input import seal_fields
-from .change_preview import WORDING, ChangePreview, EffectsInWords, without_replaced
+from .change_preview import ChangePreview, EffectsInWords, without_replaced
 from .changes import stored_values
 from .forms.why_and_when import CommentForm, Period
 from .problems import CHANGED_MEANWHILE, PageError, PageProblem, error_page_if_forgotten, message_of
 from .saving import ReviewRequirements, SavingView
 from .unanswered_saves import saving
+from .wording import WORDING
 
 
 @dataclass

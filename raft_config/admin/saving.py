@@ -30,17 +30,21 @@ from ..writing.outcomes import Outcome, Writable, earlier_outcome, write
 from ..writing.replay import Replay
 from ..writing.undo import can_undo
 from .base import PageAdmin
-from .change_preview import WORDING, EffectsInWords, without_repetitions
+from .change_preview import EffectsInWords, without_repetitions
 from .csrf import is_confirmation
 from .forms.why_and_when import CommentForm
 from .problems import INVALID, PageProblem, not_stored, problem_of, visible_errors
 from .unanswered_saves import forget, remember, saving
+from .wording import WORDING
 
 logger = logging.getLogger("raft_config")
 
 
 WITHOUT_APPROVAL: Final = "_without_approval"
 """The name of the button that skips the approval in an emergency."""
+
+MAX_WORDS: Final = 30
+"""The message after a save leaves out values to stay within this length."""
 
 
 class ReviewRequirements(NamedTuple):
@@ -217,9 +221,11 @@ class SavingView:
             url = self.page.link(ScheduledChange, "cancel", schedule_id=outcome.index)
         if url and (query := self.page.list_query(self.request)):
             url += f"?{urlencode({'list': query})}"
+        effect = self.effect(effects)
+        other_words = f"{text % ''} {effect}".split()
+        changes = effects.summary(max_words=MAX_WORDS - len(other_words))
         # A value may end with a full stop of its own.
-        changes = "; ".join(effects.lines()).removesuffix(".")
-        message = f"{text % changes} {self.effect(effects)}".strip()
+        message = f"{text % changes.removesuffix('.')} {effect}".strip()
         messages.success(self.request, _with_link(message, url, link_label, is_undo=True))
 
     def _report_cancelled(self, outcome: Outcome, *, was_scheduled: bool) -> None:

@@ -26,12 +26,25 @@ def in_words(at: datetime | None) -> str:
     """
     if at is None:
         return ""
-    time_of_day = clock(at.time().replace(second=0, microsecond=0))
+    time_of_day = _time_of_day(at)
     days = (at.date() - datetime.now(at.tzinfo).date()).days
     names = {-1: _("yesterday %s"), 0: _("today %s"), 1: _("tomorrow %s")}
     if days in names:
         return names[days] % time_of_day
     return f"{at.date()} {time_of_day}"
+
+
+def _time_of_day(at: datetime) -> str:
+    return clock(at.time().replace(second=0, microsecond=0))
+
+
+def period_in_words(start: float | None, end: float | None) -> dict[str, str]:
+    """The `start` and `end` placeholders of a sentence. A day that they share is named once."""
+    starts_at = moment(start)
+    ends_at = moment(end)
+    if starts_at and ends_at and starts_at.date() == ends_at.date():
+        return {"start": in_words(starts_at), "end": _time_of_day(ends_at)}
+    return {"start": in_words(starts_at), "end": in_words(ends_at)}
 
 
 def with_zone(at: float | None) -> str:

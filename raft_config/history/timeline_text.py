@@ -40,6 +40,8 @@ class Wording(NamedTuple):
     """False for the short form, which says only who gets a different value."""
     isolates: bool = False
     """Whether right-to-left text is marked for a browser. A terminal would show the marks."""
+    quotes_flags: bool = False
+    """Whether a flag's value is quoted in a sentence, where “on” would read as a preposition."""
 
     def value(self, setting: Setting[Any], value: object) -> str:
         text = brief(setting, value, self.length)
@@ -47,6 +49,23 @@ class Wording(NamedTuple):
 
     def quoted(self, state: SettingState) -> str:
         """The value with its conditions, as it is when the setting is on. Secrets are masked."""
+        text = self._given(state)
+        is_quoted_already = state.conditional and self.lists_conditions
+        if self._is_quoted_flag(state) and not is_quoted_already:
+            return _("“%s”") % text
+        return text
+
+    def in_sentence(self, state: SettingState) -> str:
+        """Like `quoted`, but a roll-out is named instead of the rules of its current step."""
+        return self.served(state) if state.rollout else self.quoted(state)
+
+    def _is_quoted_flag(self, state: SettingState) -> bool:
+        setting = state.setting
+        if not self.quotes_flags or setting is None:
+            return False
+        return setting.is_flag and not (setting.is_secret or setting.choices)
+
+    def _given(self, state: SettingState) -> str:
         if state.setting and state.is_default:
             return self.value(state.setting, state.given)
         if state.value_text and not (state.conditional and self.lists_conditions):
@@ -59,9 +78,12 @@ class Wording(NamedTuple):
         if state.setting and (state.is_off or state.setting.is_from_environment):
             value = self.value(state.setting, state.in_force)
             return _("%s (switched off)") % value if state.is_off else value
-        if state.rollout:
-            return _("the roll-out of %s") % self.quoted(state_in(state.name, state.rollout.value))
-        return self.quoted(state)
+        if not state.rollout:
+            return self._given(state)
+        new_value = self.quoted(state_in(state.name, state.rollout.value))
+        if self._is_quoted_flag(state):
+            return _("%s for some visitors (roll-out)") % new_value
+        return _("the roll-out of %s") % new_value
 
     def period(self, start: float | None, end: float | None) -> dict[str, str]:
         """Format both times, for the `start` and `end` placeholders of a sentence."""

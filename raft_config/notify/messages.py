@@ -295,7 +295,7 @@ def _with_consequences(message: Message) -> Message:
     if message.request is None or message.request.status != RequestStatus.OPEN:
         return message
     consequences = requests.consequences_of(
-        message.request.number, wording=Wording(_local_time, label_of)
+        message.request.number, wording=Wording(_local_time, label_of, quotes_flags=True)
     )
     names = {"", *message.changes}
     # A doubtful condition can reveal which users exist, so only the request's page shows it.

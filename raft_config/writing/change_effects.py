@@ -97,7 +97,8 @@ def effects_of(
         consequences += change.scheduled_earlier()
         timeline = change.trial.timeline
         if timeline.plans or change.trial.without.plans:
-            consequences.append(timeline_consequence(timeline, wording, command.apply_at))
+            consequence = timeline_consequence(timeline, wording, command.apply_at)
+            consequences.append(replace(consequence, new_span=change.trial.own))
     differences = [
         Difference(change.name, change.replaced.text, change.after.text) for change in changes
     ]
@@ -223,8 +224,7 @@ class _Change:
         return Consequence(kind, self.name, text % {"name": self.wording.name(self.name), **facts})
 
     def _span_consequence(self, kind: ConsequenceKind, text: str, span: Span) -> Consequence:
-        in_words = self.wording.served if span.state.rollout else self.wording.quoted
-        value = in_words(span.state)
+        value = self.wording.in_sentence(span.state)
         at = self.wording.time(span.start or 0)
         consequence = self._consequence(kind, text, value=value, at=at)
         return replace(

@@ -12,7 +12,7 @@ from typing import Any, Final, NamedTuple
 
 from django.utils.translation import gettext as _
 
-from ..history.forecast import Timeline
+from ..history.forecast import Span, Timeline
 from ..history.timeline_text import (
     Segment,
     Wording,
@@ -109,6 +109,8 @@ class Consequence:
     clashes: Sequence[Clash] = field(default=(), compare=False)
     earlier_schedule_id: int = 0
     """For REDUNDANT_CHANGE, the scheduled change that sets the value first."""
+    new_span: Span | None = field(default=None, compare=False)
+    """For TIMELINE, the value that the change sets, with its requested period."""
 
     @property
     def is_warning(self) -> bool:

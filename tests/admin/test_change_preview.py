@@ -35,7 +35,7 @@ def test_change_that_is_scheduled_during_a_rollout_is_shown_without_its_step(edi
     assert "keeps its conditions" in review(editor, LIMIT="8")
     page = review(editor, LIMIT="8", apply_at=moment(hours=2))
     assert "keeps its conditions" not in page
-    assert "Else: 10. 8 This change ends the roll-out" in page
+    assert "Removed 10 %: 50 Edited everybody: 10 → to 8 This change ends the roll-out" in page
 
 
 @pytest.mark.slow
@@ -110,7 +110,7 @@ def test_present_value_can_be_planned_to_return(editor):
 
 def test_review_of_a_reset_shows_the_conditions_that_it_removes(editor):
     config.LIMIT = Conditional(10, {"staff": 50})
-    assert "For staff: 50. Else: 10. 10 (default)" in review(editor, reset__LIMIT="on")
+    assert "Removed staff: 50 everybody: 10 (default)" in review(editor, reset__LIMIT="on")
 
 
 @pytest.mark.slow
@@ -118,7 +118,7 @@ def test_conditions_of_a_former_type_do_not_break_the_review(editor, settings):
     config.LIMIT = Conditional(10, {"staff": 50})
     settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"LIMIT": Setting("few")}}
     # The form shows the stored rule, so that it is not lost, and now reads its value as a string.
-    assert "Added staff: 50; for everybody else: few (default)" in review(editor, LIMIT="many")
+    assert "Added staff: 50 Edited everybody else: few → to many" in review(editor, LIMIT="many")
 
 
 @pytest.mark.slow

@@ -8,6 +8,7 @@ import pytest
 import time_machine
 
 from raft_config import Conditional, Setting, approvals, config, history
+from raft_config.history.timeline_text import timeline_in_words
 from raft_config.node.node import get_node
 from raft_config.proposals import cancel_schedule, edit_schedule, end_now
 
@@ -358,7 +359,10 @@ def test_a_long_timeline_says_what_it_leaves_out_and_shows_the_edited_change(edi
 
     around = ["113", "114", "115", "116", "7", "118", "119", "120", "121", "122", "123"]
     assert bars(review) == [["10", "… 12 more changes", *around, "… 3 more changes"]]
-    assert "then 12 more changes, then 113 until" in text_of(editor.send_again(review))
+    assert "LIMIT 117 → 7. In force from" in text_of(editor.send_again(review))
+    timeline = history.timeline("LIMIT")
+    sentence = timeline_in_words(timeline, focus=timeline.plans[16].start)
+    assert "then 12 more changes, then 113 until" in sentence
 
 
 def undo_links(editor, url):

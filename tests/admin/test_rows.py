@@ -8,7 +8,6 @@ from django.core.validators import MaxValueValidator, MinValueValidator
 
 from raft_config import Conditional, Setting, config, history
 from raft_config.admin.change_preview import (
-    WORDING,
     EffectsInWords,
     without_repetitions,
     without_replaced,
@@ -17,6 +16,7 @@ from raft_config.admin.forms.inputs import field_of
 from raft_config.admin.settings.details import SettingDetails
 from raft_config.admin.settings.row import Row
 from raft_config.admin.settings.summary import Summary
+from raft_config.admin.wording import WORDING
 from raft_config.exceptions import AwaitingApprovalError
 from raft_config.history.states import current_state
 from raft_config.schema import declared
@@ -100,7 +100,8 @@ def test_plan_of_a_setting_that_is_off_says_that_visitors_do_not_get_it():
         "The value 30 of KEY was to last until today 05:00, but ends today 04:00.",
         "Visitors get it only once the setting is resumed.",
     ]
-    assert line() == ("20 for everybody", "until today 02:00, then 10 (switched off)")
+    missed = "30 from today 03:00 until 05:00; 40 from today 04:00"
+    assert line() == ("20 for everybody", f"visitors will not get {missed}")
 
 
 @pytest.mark.parametrize(
@@ -193,15 +194,21 @@ def shown(plan):
 def test_sentence_of_a_single_sale_has_its_period_and_what_returns():
     assert (
         in_words(sale(20, 1, 9)).sentence()
-        == "In force from today 01:00 until today 09:00. Then back to 10."
+        == "In force from today 01:00 until 09:00. Then back to 10."
     )
 
 
-def test_sentence_of_a_sale_among_others_is_the_timeline():
+def test_sentence_of_a_sale_among_others_has_only_its_own_period():
     sale(20, 1, 9).propose()
-    assert in_words(sale(50, 2, 3)).sentence() == (
-        "KEY is 10 until today 01:00, then 20 until today 02:00, then 50 until today "
-        "03:00, then 20 until today 09:00, then 10."
+    sentence = in_words(sale(50, 2, 3)).sentence()
+    assert sentence == "In force from today 02:00 until 03:00. Then back to 20."
+
+
+def test_sentence_of_a_sale_says_that_another_one_interrupts_it():
+    longer = sale(20, 1, 9).propose().index
+    sale(50, 2, 3).propose()
+    assert in_words(plan_edit(longer, {"KEY": 25})).sentence() == (
+        "In force from today 01:00 until 09:00. Another scheduled change interrupts that."
     )
 
 
@@ -209,23 +216,27 @@ def test_sentence_of_plans_that_change_nothing_is_no_timeline():
     sale(10, 1, 9).propose()
     assert (
         in_words(sale(10, 2, 3)).sentence()
-        == "In force from today 02:00 until today 03:00. Then back to 10."
+        == "In force from today 02:00 until 03:00. Then back to 10."
     )
 
 
-def test_sentence_leaves_out_a_setting_whose_value_stays():
+def test_sentence_says_once_what_several_settings_share():
     sale(20, 1, 9).propose()
-    assert in_words(sale(50, 2, 3, FEE=5)).sentence() == (
-        "KEY is 10 until today 01:00, then 20 until today 02:00, then 50 until today "
-        "03:00, then 20 until today 09:00, then 10."
-    )
+    sentence = in_words(sale(50, 2, 3, FEE=6)).sentence()
+    assert sentence == "2 settings change from today 02:00 until 03:00, and then go back."
+
+
+def test_sentence_promises_no_return_if_one_of_the_settings_has_none():
+    config.set("FEE", 7, apply_at=at(3))
+    sentence = in_words(sale(50, 2, 4, FEE=6)).sentence()
+    assert sentence == "Scheduled from today 02:00 until today 04:00."
 
 
 def test_warnings_and_the_replaced_plan_are_not_in_the_sentence():
     edit = plan_edit(sale(20, 1, 9).propose().index, {"KEY": Conditional(25, {"staff": 25})})
     found = in_words(edit)
     found.consequences.append(Consequence(ConsequenceKind.MUTED, "", "Nobody is notified."))
-    assert found.sentence() == "In force from today 01:00 until today 09:00. Then back to 10."
+    assert found.sentence() == "In force from today 01:00 until 09:00. Then back to 10."
     assert [text for text in found.warnings if "driver" not in text] == [
         ("KEY: the rule for staff makes no difference, because it is 25 for everybody else too.")
     ]

@@ -41,7 +41,7 @@ def test_each_state_is_one_line_with_one_action_and_has_its_filter(editor, setti
         "NEW_SEARCH": "Rolling out: 10 %, step 2 of 3 Switch off",
         "LIVE_CHAT": "Switched off for everybody Resume",
         "DISCOUNT": "40 for Wholesale, else 30 Give everybody 30",
-        "SHIPPING_FEE": "0 · until THEN, then 4.90 Change",
+        "SHIPPING_FEE": "0 · until THEN, then 4.90 End now",
         "LOYALTY_POINTS": "1 for everybody · its conditions are switched off Resume",
         "GREETING": "“Fresh bread every morning.”, and another value for “language is de” Change",
         "PAGE_SIZE": "Roll-out paused: 10 %, step 1 of 2 Give everybody 20",

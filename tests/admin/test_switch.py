@@ -71,7 +71,7 @@ def test_one_click_switches_off_and_resuming_shows_first_who_gets_it(editor):
     assert history.latest()["OPEN"].note.origin == "admin"
     assert "OPEN Switched off admin" in editor.text(HISTORY)
 
-    assert "For 50 % of visitors: on" in editor.text(RESUME + "OPEN")
+    assert "staff: on 50 %: on everybody else: off" in editor.text(RESUME + "OPEN")
     assert "Saved: OPEN is resumed: For staff: on." in text_of(editor.send(RESUME + "OPEN"))
     assert config.context(staff=True).OPEN is True
     assert "Nothing is left to change" in editor.text(RESUME + "OPEN")

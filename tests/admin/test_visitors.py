@@ -104,12 +104,10 @@ def test_value_for_nobody_is_refused(editor):
 @pytest.mark.slow
 def test_who_changes_the_value_for_everybody_else_sees_that_the_others_stay(editor):
     config.set("OPEN", Conditional(value=True, when={"staff": True}))
-    after = "For staff: on. Else: off."
     form = editor.form(PAGE + "OPEN")
     del form["value-OPEN"]  # as a browser sends a switch that is off
     preview = editor.post(PAGE + "OPEN", {**form, "_preview": ""}, status=200)
-    assert "For staff: on. Else: on." in text_of(preview)
-    assert after in text_of(preview)
+    assert "staff: on Edited everybody else: on → to off" in text_of(preview)
     assert "Saved: OPEN: For everybody else: on → off." in text_of(
         editor.send_again(preview, follow=True)
     )
@@ -128,7 +126,7 @@ def test_change_by_somebody_else_is_not_overwritten(editor, elsewhere):
     response = editor.post(PAGE + "LIMIT", data, status=409)
     assert config.LIMIT == 7
     assert "Theirs 7 bob" in text_of(response)
-    assert "Yours For staff: 50. Else: 10." in text_of(response)
+    assert "Yours Added staff: 50 everybody else: 10" in text_of(response)
     editor.send_again(response, choice__LIMIT="mine")
     assert config.context(staff=True).LIMIT == 50
 

@@ -23,7 +23,7 @@ from ...writing.successors import find_successor
 from ...writing.undo import plan_undo
 from ..base import PageAdmin
 from ..carried_input import posted_fields
-from ..change_preview import WORDING, missing_driver
+from ..change_preview import missing_driver
 from ..changes import coming_step, scheduled_rows, short_labels, stored_values
 from ..csrf import accepts_continuation
 from ..forms.shown import load_shown
@@ -32,6 +32,7 @@ from ..problems import PageError, PageProblem, bad_request, message_of, not_foun
 from ..saving import SavingView
 from ..settings.plan_editor import ScheduledChangeEditor
 from ..times import with_zone
+from ..wording import WORDING
 
 PAGE_SIZE = 50
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from typing import Any, Final
@@ -47,6 +47,8 @@ class SettingDetails:
     """Whether the last change is a take-back that an editor has dismissed."""
     missing: Sequence[str] = ()
     """Warnings about groups, users and attributes that the rules refer to but that do not exist."""
+    changeable_ids: Collection[int] = ()
+    """The scheduled changes, and ends of temporary values, that this user may change as a whole."""
 
     @property
     def name(self) -> str:
@@ -189,6 +191,9 @@ def load_details(
     }
     conditionals = {name: state.conditional for name, state in states.items() if state.conditional}
     missing = missing_names(conditionals, user)
+    changeable_ids: set[int] = set()
+    if any(state.end or state.planned for state in states.values()):
+        changeable_ids = _changeable_schedule_ids(stored, user)
     details = {}
     for name, setting in settings.items():
         state = states[name]
@@ -201,8 +206,14 @@ def load_details(
             to_answer=to_answer,
             is_dismissed=name in last_changes and is_dismissed(last_changes[name], stored),
             missing=missing.get(name, ()),
+            changeable_ids=changeable_ids,
         )
     return details
+
+
+def _changeable_schedule_ids(stored: Mapping[str, Value], user: Any) -> set[int]:
+    rows = records.load_schedule(stored)
+    return {row.schedule_id for row in rows if permissions.may_change_all(user, row.values)}
 
 
 def present_value(setting: Setting[Any], state: SettingState) -> Any:

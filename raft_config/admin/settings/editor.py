@@ -323,15 +323,15 @@ class Editor(SavingView):
             else:
                 preview = self._build_preview(*self._plan())
                 if preview.texts:
-                    lines += preview.lines()
-                    lines += self._remarks(preview)
+                    lines += self._live_lines(preview)
         return "\n".join(filter(None, lines))
 
-    def _remarks(self, preview: ChangePreview) -> list[str]:
-        """The lines that follow the changes in the live text."""
+    def _live_lines(self, preview: ChangePreview) -> list[str]:
+        """Warnings come first, because a small screen shows only the first lines."""
         if interpretation_offers(preview, self.stored, self.request.user):
-            return [_("Saving asks whether this corrects the present value or interrupts it.")]
-        return [self.effect(preview), *preview.warnings]
+            question = _("Saving asks whether this corrects the present value or interrupts it.")
+            return [*preview.lines(), question]
+        return [*preview.warnings, *preview.lines(), self.effect(preview)]
 
     # -- the pages
 

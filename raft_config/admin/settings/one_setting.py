@@ -27,13 +27,14 @@ from ...writing.plan import ChangePlan
 from ...writing.rollout_rules import RolloutRules
 from ...writing.rule_warnings import order_warnings, redundancy_warnings
 from ..base import PageAdmin
-from ..change_preview import WORDING, ChangePreview
+from ..change_preview import ChangePreview
 from ..changes import applied_rows
 from ..forms.conditions import ConditionsForm
 from ..forms.vocabulary import vocabulary
 from ..forms.why_and_when import Period
 from ..problems import PageProblem
 from ..times import moment
+from ..wording import WORDING
 from .details import named_setting
 from .editor import Editor, Target
 from .timeline import rollout_section

@@ -19,8 +19,7 @@ from ...state_machine import Scheduled, Value, is_end
 from ...writing.plan import ChangePlan
 from ...writing.schedule_changes import plan_edit, planned_states, planned_times, typed_reason
 from ..base import PageAdmin
-from ..change_preview import WORDING
-from ..changes import MAX_NAMED, short_labels
+from ..changes import short_labels
 from ..forms.condition_field import IF, row_numbers
 from ..forms.conditions import ConditionsForm
 from ..forms.settings import SettingsForm
@@ -28,6 +27,7 @@ from ..forms.shown import Shown, dump_shown
 from ..forms.vocabulary import vocabulary
 from ..forms.why_and_when import Period
 from ..problems import PageProblem, not_stored
+from ..wording import MAX_NAMED, WORDING
 from .details import SettingDetails, load_details
 from .editor import Editor, Target
 

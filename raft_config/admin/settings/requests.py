@@ -20,11 +20,11 @@ from ...writing.command_builder import Author
 from ...writing.consequences import ConsequenceKind
 from ...writing.outcomes import Outcome
 from ..base import PageAdmin
-from ..change_preview import WORDING
 from ..changes import author_of, coming_step, request_rows
 from ..problems import PageProblem, not_found
 from ..saving import SavingView
 from ..times import with_zone
+from ..wording import WORDING
 
 LAST_EVENTS: Final = 20
 """The number of recent events in which the list looks for closed requests."""

@@ -22,7 +22,7 @@ from ..forms.wrapped_fields import DurationInput, JSONTextField
 from .details import SettingDetails
 from .summary import Summary
 
-MAX_ON_ONE_LINE: Final = 40
+MAX_ON_ONE_LINE: Final = 80
 """The longest value, in characters, whose input the list shows without folding it."""
 MAX_SUMMARY: Final = 200
 """The length to which a folded value is shortened; more than fits on its single line."""

@@ -9,25 +9,20 @@ from typing import Any, Final, Literal, NamedTuple
 from django.utils.text import capfirst
 from django.utils.translation import gettext as _
 
-from ... import permissions
-from ...history import records
 from ...history.forecast import Span, Timeline, timeline_of
 from ...history.timeline_text import Segment, changes_in_words, gaps_in_words, timeline_bar_segments
-from ...live.cache import latest
 from ...live.setting_state import SettingState, state_in
 from ...node.node import get_node
 from ...rollouts.progress import RolloutStatus
 from ...schema import Conditional, Setting, brief, display
 from ...schema.conditions.summary import audiences
-from ...schema.formatting import MAX_BRIEF
 from ...state_machine import CancelSchedule, ChangeRequest, Note
 from ...writing.schedule_changes import typed_reason
-from ..change_preview import WORDING
+from ..switched_off import missed_changes, missed_in_words
+from ..wording import BRIEF
 from .details import SettingDetails
 
 MAX_ON_BUTTON: Final = 12
-
-BRIEF: Final = WORDING._replace(length=MAX_BRIEF, lists_conditions=False)
 
 Tone = Literal["plain", "some", "moving", "waiting", "stopped"]
 """The colour of the status marker. The text beside it conveys the same without colour."""
@@ -36,7 +31,7 @@ Tone = Literal["plain", "some", "moving", "waiting", "stopped"]
 class RowButton(NamedTuple):
     """A button in a setting's row. `_action.html` maps each kind to its URL."""
 
-    kind: Literal["switch-off", "give", "resume", "request", "rollout", "page"]
+    kind: Literal["switch-off", "give", "resume", "end", "request", "rollout", "page"]
     label: str
     number: int = 0
 
@@ -84,8 +79,14 @@ class Summary:
     def needs_attention(self) -> bool:
         details = self.details
         is_stuck = details.rollout and details.rollout.waiting_for
-        has_problem = details.problem or details.missing
+        has_problem = details.problem or details.missing or self._missed_changes
         return bool(details.to_answer or has_problem or is_stuck or self._is_by_guard)
+
+    @cached_property
+    def _missed_changes(self) -> list[Span]:
+        if not (self.details.is_off and self.details.state.planned):
+            return []
+        return missed_changes(self.timeline)
 
     @property
     def _is_by_guard(self) -> bool:
@@ -148,6 +149,8 @@ class Summary:
         state = self.details.state
         if state.requests:
             return self._request(state.requests[0]).text
+        if self._missed_changes:
+            return _("visitors will not get %s") % missed_in_words(self._missed_changes)
         if not self.has_facts:
             return self.aside
         no_effect = _("its scheduled changes have no effect on visitors")
@@ -194,12 +197,7 @@ class Summary:
     @property
     def offered_facts(self) -> list[Fact]:
         """The facts. A scheduled change has buttons only if the user may change all of it."""
-        state = self.details.state
-        changeable_ids = set()
-        if state.planned or state.end:
-            for row in records.load_schedule(latest().stored):
-                if permissions.may_change_all(self.details.user, row.values):
-                    changeable_ids.add(row.schedule_id)
+        changeable_ids = self.details.changeable_ids
         return [
             fact if fact.schedule_id in changeable_ids else fact._replace(buttons=())
             for fact in self.facts
@@ -228,11 +226,11 @@ class Summary:
             if span.schedule_id != self.details.state.index:
                 text = _("%(value)s, interrupted now, goes on until %(end)s")
             keep_label = _("Keep %s for good") % params["value"]
-            buttons = [
-                edit,
-                ScheduleButton("end", _("End now")),
-                ScheduleButton("cancel", keep_label),
-            ]
+            keep = ScheduleButton("cancel", keep_label)
+            if self.end_now and self.end_now.number == span.schedule_id:
+                buttons = [edit, keep]  # the status line has the button that ends it
+            else:
+                buttons = [edit, ScheduleButton("end", _("End now")), keep]
         elif span.until:
             text = _("%(value)s from %(start)s until %(end)s")
         else:
@@ -264,6 +262,17 @@ class Summary:
         return RowButton("give", switch_off_label(details.setting, details.state))
 
     @property
+    def end_now(self) -> RowButton | None:
+        """The main button of a temporary value without rules. A switch-off would outlast it."""
+        details = self.details
+        end = details.state.end
+        if end is None or details.conditional or details.is_off:
+            return None
+        if not (details.can_edit and end.schedule_id in details.changeable_ids):
+            return None
+        return RowButton("end", _("End now"), end.schedule_id)
+
+    @property
     def action(self) -> RowButton | None:
         """The one action of the row."""
         details = self.details
@@ -277,6 +286,8 @@ class Summary:
             return self.switch
         if details.state.requests:
             return self.facts[0].action
+        if self.end_now:
+            return self.end_now
         return RowButton("page", _("Change")) if details.can_edit else None
 
 
@@ -294,6 +305,8 @@ def _progress(setting: Setting[Any], status: RolloutStatus) -> str:
         text = _("Roll-out paused: %(who)s, step %(number)d of %(count)d")
     elif value is True:
         text = _("Rolling out: %(who)s, step %(number)d of %(count)d")
+    elif value is False:
+        text = _("Turning off: %(who)s, step %(number)d of %(count)d")
     else:
         text = _("Rolling out %(value)s: %(who)s, step %(number)d of %(count)d")
     return text % {

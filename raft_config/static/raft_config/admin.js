@@ -154,7 +154,11 @@ function previewEffect(sentence) {
     form.querySelectorAll(".raft-times input").forEach((field) => { if (!field.offsetParent) body.delete(field.name); });
     const plain = form.enctype === "multipart/form-data" ? body : new URLSearchParams(body);
     return excess(form) ? "" : fetchText("text/plain", location.href, { method: "POST", body: plain });
-  }, (text) => { sentence.textContent = text; });
+  }, (text) => {
+    sentence.textContent = text;
+    const scrolls = sentence.scrollHeight > sentence.clientHeight;
+    sentence.tabIndex = scrolls ? 0 : -1; // so that a keyboard can scroll it
+  });
 }
 
 /* The message for a form that the server would refuse for its size; "" for any other. */

@@ -1,0 +1,18 @@
+"""How the admin writes times, names and values within a sentence."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from ..history.timeline_text import Wording
+from ..schema import label_of
+from ..schema.formatting import MAX_BRIEF
+from .times import in_words, moment
+
+WORDING: Final = Wording(
+    time=lambda at: in_words(moment(at)), name=label_of, isolates=True, quotes_flags=True
+)
+BRIEF: Final = WORDING._replace(length=MAX_BRIEF, lists_conditions=False)
+
+MAX_NAMED: Final = 3
+"""The most settings, or scheduled changes, that one sentence or title lists."""

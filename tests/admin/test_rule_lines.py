@@ -1,0 +1,89 @@
+"""A review shows one rule on each line, and marks those that differ."""
+
+from __future__ import annotations
+
+import pytest
+
+from raft_config import Conditional, config
+from raft_config.admin.changes import coming_step
+from raft_config.exceptions import AwaitingApprovalError
+from raft_config.schema import Setting
+from raft_config.writing.differences import Difference
+
+from ..transcripts.pages import read_page
+from .conftest import LIMIT, LIST, changed
+
+BEFORE = Conditional(10, {"staff": 1, "language is de": 2, "25 %": 3})
+
+
+def step_to(value, before=BEFORE):
+    return coming_step(*Difference.of_values("LIMIT", before, value))
+
+
+def lines_on(response):
+    lists = read_page(response).all(".raft-rule-lines")
+    return [[line.label for line in rules.all(".raft-rule-line")] for rules in lists]
+
+
+@pytest.mark.parametrize(
+    ("after", "kinds"),
+    [
+        (Conditional(10, {"staff": 1, "25 %": 3}), "same removed same same"),
+        (Conditional(10, {"superuser": 4, **dict(BEFORE.cases)}), "added same same same same"),
+        (
+            Conditional(10, {"staff": 5, "language is de": 2, "50 %": 3}),
+            "changed same changed same",
+        ),
+        (Conditional(10, {"language is de": 2, "25 %": 3, "staff": 1}), "same same moved same"),
+        (11, "removed removed removed changed"),
+    ],
+)
+def test_each_rule_is_marked_with_what_happens_to_it(after, kinds):
+    step = step_to(after)
+    assert [line.kind for line in step.rule_lines] == kinds.split()
+    assert not step.needs_summary
+
+
+def test_edit_of_a_long_list_is_also_summarized():
+    users = ", ".join(f"user{number}" for number in range(200))
+    before = Conditional(10, {f"user is {users}": 1})
+    step = step_to(Conditional(10, {f"user is {users}, ada": 1}), before)
+    assert step.needs_summary
+    assert [part.text for part in step.rule_lines[0].who if part.kind != "same"] == [", ada"]
+
+
+def test_rule_of_a_later_release_has_a_line_too():
+    name, old, new = Difference.of_values("LIMIT", BEFORE, Conditional(10, {"staff": 1, "25 %": 3}))
+    old = old.replace("language is de", "language sounds like de")
+    lines = coming_step(name, old, new).rule_lines
+    assert [line.kind for line in lines] == ["same", "removed", "same", "same"]
+    assert "language sounds like de" in lines[1].html
+
+
+def test_masked_setting_shows_no_rules(settings):
+    declared = {"LIMIT": Setting(10, secret=True)}
+    difference = Difference.of_values("LIMIT", BEFORE, 11)
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    assert coming_step(*difference).rule_lines == []
+
+
+def test_review_and_conflict_page_have_the_same_lines(editor, elsewhere):
+    config.set("LIMIT", Conditional(10, {"staff": 1}))
+    form = changed(editor.form(LIMIT), then__0="2")
+    yours = ["Edited staff: 1 → 2", "everybody else: 10"]
+    assert lines_on(editor.post(LIMIT, form | {"_preview": "1"}, 200)) == [yours]
+
+    elsewhere(LIMIT=Conditional(10, {"5 %": 3}))
+    before = ["staff: 1", "everybody else: 10"]
+    theirs = ["Removed staff: 1", "Added 5 %: 3", "everybody else: 10"]
+    assert lines_on(editor.post(LIMIT, form, 409)) == [before, theirs, yours]
+
+
+def test_request_has_the_lines_with_its_markup_escaped(editor, settings):
+    declared = {"NOTE": Setting("a", approval=True)}
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    value = Conditional("a", {'group is "<i>"': "<b>"})
+    with pytest.raises(AwaitingApprovalError) as waiting:
+        config.set("NOTE", value, user="admin", comment="A trial")
+    page = editor.get(f"{LIST}requests/{waiting.value.number}/")
+    assert lines_on(page) == [["Added group is <i>: <b>", "everybody else: a"]]

@@ -1,0 +1,42 @@
+"""How much of the screen the list gives to its inputs, and to the bar with Save."""
+
+from __future__ import annotations
+
+import pytest
+
+from raft_config import config
+
+from .test_admin import LIST
+from .test_inputs import declare, site, visit  # noqa: F401 - fixtures
+
+# ruff: noqa: F811 - the fixtures are arguments
+
+PHONE = {"width": 375, "height": 667}
+
+
+@pytest.mark.parametrize("language", ["en", "de"])
+def test_bar_of_three_scheduled_settings_takes_a_third_of_a_phone(visit, settings, axe, language):
+    settings.LANGUAGE_CODE = language
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "STANDBY_DRIVER": True}
+    ada = visit(viewport=PHONE)
+    ada.goto(LIST)
+    ada.type(LIMIT="20", FEE="0", BANNER="Buses replace trains")
+    ada.page.select_option("[name=when]", "temporarily")
+    ada.page.fill("[name=apply_at]", "2100-03-28T00:00")
+    ada.page.fill("[name=expires_at]", "2100-03-28T12:00")
+    bar = ada.page.locator("[data-raft-bar]")
+    bar.get_by_text("12:00").wait_for()
+    assert bar.bounding_box()["height"] <= PHONE["height"] / 3
+    assert bar.evaluate("bar => bar.scrollHeight <= bar.clientHeight")
+    assert ada.page.evaluate("document.documentElement.scrollWidth") <= PHONE["width"]
+    assert axe(ada, "[data-raft-bar]") == []
+
+
+def test_text_input_uses_the_width_of_its_column(visit):
+    config.set("BANNER", "No trains run between the airport and the old town until Monday morning.")
+    ada = visit(viewport={"width": 1440, "height": 900})
+    ada.goto(LIST)
+    field = ada.page.locator("[name=value-BANNER]")
+    assert field.is_visible()
+    assert field.evaluate("field => field.scrollWidth <= field.clientWidth")
+    assert field.bounding_box()["width"] > 500
