@@ -69,6 +69,8 @@ class ConsequenceKind(StrEnum):
     """A scheduled change makes no difference, because an earlier one sets the same value."""
     DOUBTFUL_ITEM = "doubtful_item"
     """An item of a list has a different type from the items of the default."""
+    DOUBTFUL_SECRET = "doubtful_secret"  # noqa: S105 - not a password
+    """A secret begins or ends with white space, or becomes empty."""
     NOT_ON_TIME = "not_on_time"
     """No driver runs on this node, so a scheduled change would be late."""
     MUTED = "muted"

@@ -29,6 +29,7 @@ from ..history.states import current_states, may_be_scheduled
 from ..history.timeline_text import PLAIN, Wording
 from ..live.cache import latest
 from ..live.rollout import Rollout
+from ..live.setting_state import state_in
 from ..live.tracebacks import hides_secrets
 from ..schema import Conditional, SchemaError, declared, present_names
 from ..state_machine import ROLLOUTS, Answer, Command
@@ -54,6 +55,7 @@ from .earlier_state import adapt_for_undo
 from .files import store_contents
 from .from_python import PlanOptions, write_from_python
 from .large_changes import split_into_parts
+from .secret_warnings import is_doubtful, secret_warnings
 from .stored_change import StoredChange
 from .trial import Present
 
@@ -232,7 +234,24 @@ class ChangePlan:
             reader=reader,
             wording=wording,
         )
+        warnings = secret_warnings(self._new_secrets(), effects.differences, wording)
+        effects.consequences.extend(warnings)
         return adapt_for_undo(self.earlier, effects, wording)
+
+    def _new_secrets(self) -> dict[str, Any]:
+        """The new value of each masked setting. A trial sees only their masks."""
+        settings = declared()
+        secrets = {}
+        for name in (*self.values, *self.texts, *self.reset):
+            if name not in settings or not settings[name].is_secret:
+                continue
+            if name in self.values and name not in self.texts:
+                secrets[name] = self.values[name]
+                continue
+            state = state_in(name, self.texts.get(name))
+            if not state.problem:
+                secrets[name] = state.given
+        return secrets
 
     def _names_that_keep_conditions(self, encoding: Encoded, _present: Present) -> Collection[str]:
         return encoding.kept
@@ -334,11 +353,13 @@ class ChangePlan:
         """A function that computes the effects for the log, or None if no trial is needed.
 
         That is the case for an immediate, permanent change without conditions, to settings that
-        have nothing scheduled.
+        have nothing scheduled, unless a secret looks wrong.
         """
         names = self.names
         has_times = self.apply_at or self.expires_at
-        if not (has_times or involves_conditions(self.values, names) or may_be_scheduled(names)):
+        has_doubtful_secret = any(map(is_doubtful, self._new_secrets().values()))
+        needs_trial = has_times or has_doubtful_secret or involves_conditions(self.values, names)
+        if not (needs_trial or may_be_scheduled(names)):
             return None
         encoding = Encoded({}, {}) if self.stops else self.encoded()
         return lambda: self.effects_with(encoding, Present(latest().stored))

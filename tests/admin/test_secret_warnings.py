@@ -1,0 +1,67 @@
+"""Each interface warns of the mistakes that a secret's mask would hide, and stores the value."""
+
+import io
+
+import pytest
+from django.core.files.uploadedfile import SimpleUploadedFile
+
+from raft_config import Setting, config
+from raft_config.exchange.import_export import export, plan_import
+from raft_config.writing.plan import ChangePlan
+
+from ..api.conftest import Api
+from ..cli.conftest import run
+from .conftest import LIST, text_of
+
+SPACE = (
+    "The secret given for KEY begins or ends with a space or a line break. "
+    "If that is a mistake, enter it again."
+)
+BLANK = "The secret given for KEY has only spaces or line breaks. Enter it again."
+EMPTIED = "This change empties the secret KEY."
+
+
+@pytest.fixture(autouse=True)
+def secret(configured, settings):
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"KEY": Setting("", secret=True)}}
+
+
+def test_only_unusual_white_space_gets_a_warning():
+    expected = {
+        " key": SPACE,
+        "key\n": SPACE,
+        "key\N{NO-BREAK SPACE}": SPACE,
+        "BEGIN\nEND \n": SPACE,
+        " ": BLANK,
+        "open sesame": None,
+        "BEGIN\nEND\n": None,
+        "": None,  # it is empty already
+    }
+    for value, warning in expected.items():
+        assert ChangePlan({"KEY": value}).effects().warnings.get("KEY") == warning, repr(value)
+
+
+def test_each_interface_warns_of_a_space_and_stores_it(editor, caplog, monkeypatch):
+    assert BLANK in text_of(editor.send(LIST, KEY=" "))
+    assert config.KEY == " "
+    assert Api(editor.client).put("KEY/", {"value": "api "}).data["warnings"] == {"KEY": [SPACE]}
+    assert config.KEY == "api "
+    monkeypatch.setattr("sys.stdin", io.TextIOWrapper(io.BytesIO(b"cli \n")))
+    assert SPACE in run("set", "KEY", "-").lines
+    assert config.KEY == "cli "
+    caplog.clear()
+    config.KEY = "hunter2 "
+    assert SPACE in caplog.messages
+    assert "hunter2" not in caplog.text
+    assert config.KEY == "hunter2 "
+
+
+def test_import_warns_that_it_empties_a_secret(editor, tmp_path):
+    without_key = export(with_secrets=True)
+    config.KEY = "hunter2"
+    assert plan_import(without_key, prune=True).effects().warnings == {"KEY": EMPTIED}
+    upload = SimpleUploadedFile("site.env", b"KEY=\n")
+    assert EMPTIED in text_of(editor.post(f"{LIST}import/", {"file": upload}, 200))
+    path = tmp_path / "site.env"
+    path.write_bytes(b"KEY=\n")
+    assert EMPTIED in run("import", path, "--dry-run").lines
