@@ -345,6 +345,15 @@ def applied_rows(
         )
 
 
+def end_times(plans: Iterable[Plan]) -> dict[int, datetime | None]:
+    """Map the index of each entry that set a temporary value at once to its end time."""
+    ends = {}
+    for plan in plans:
+        if not (plan.is_cancelled or plan.apply_at):
+            ends[plan.index] = moment(plan.expires_at)
+    return ends
+
+
 def scheduling_rows(plans: Iterable[Plan], user: Any) -> Iterator[ChangeRow]:
     """One row for each entry that scheduled a change or cancelled one."""
     present = records.whole_state()

@@ -8,7 +8,6 @@ user may not see.
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
-from datetime import datetime
 from http import HTTPStatus
 from itertools import islice
 from typing import Any
@@ -42,6 +41,7 @@ from ..changes import (
     ChangeRow,
     applied_rows,
     author_of,
+    end_times,
     request_rows,
     scheduling_rows,
     short_labels,
@@ -78,19 +78,6 @@ def _try_plan_undo(earlier: StateBeforeEntry) -> ChangePlan | Cancellation | Non
         return None
 
 
-def _end_times(
-    changes: Sequence[records.Change], rows: Sequence[ChangeRow]
-) -> dict[int, datetime | None]:
-    """Map the index of each entry that started a temporary value to its end time."""
-    ends = {}
-    for row in rows:
-        if row.kind == "planned" and not row.starts_at:
-            ends[row.index] = row.ends_at
-    for index, at in scheduled_end_times(changes).items():
-        ends[index] = moment(at)
-    return ends
-
-
 class HistoryPages(PageAdmin):
     """The history of the settings that the user may see."""
 
@@ -115,7 +102,9 @@ class HistoryPages(PageAdmin):
                 events = requests.events(MAX_PLANS, index__range=index_range)
                 other_rows += request_rows(events, request.user, names)
         # The end of a temporary change is shown in the row of that change.
-        ends = _end_times(changes, other_rows)
+        ends = end_times(plans)
+        for index, at in scheduled_end_times(changes).items():
+            ends[index] = moment(at)
         entries = [
             row.until(ends.get(row.index)) for row in applied_rows(changes, request.user, plans)
         ]

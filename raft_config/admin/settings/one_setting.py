@@ -28,7 +28,7 @@ from ...writing.rollout_rules import RolloutRules
 from ...writing.rule_warnings import order_warnings, redundancy_warnings
 from ..base import PageAdmin
 from ..change_preview import ChangePreview
-from ..changes import applied_rows
+from ..changes import applied_rows, end_times
 from ..forms.conditions import ConditionsForm
 from ..forms.vocabulary import vocabulary
 from ..forms.why_and_when import Period
@@ -122,12 +122,14 @@ class SettingPage(Editor):
                 context |= vocabulary(request) | {"warnings": warnings, "is_tried": self.is_tried}
         recent_changes = records.recent(self.name, PAST_CHANGES)
         plans = records.plans_at({change.index for change in recent_changes})
+        ends = end_times(plans)
+        changes = applied_rows(recent_changes, request.user, plans)
         return self.render(
             "setting",
             row.details.label,
             problem,
             row=row,
-            changes=list(applied_rows(recent_changes, request.user, plans)),
+            changes=[change.until(ends.get(change.index)) for change in changes],
             **context,
         )
 
