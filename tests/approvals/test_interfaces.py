@@ -236,3 +236,29 @@ def test_command_line_tells_a_script_that_nothing_is_changed_yet(bob):
 def test_project_without_either_option_sees_nothing_of_it(ada, deploy, url):
     deploy(dict.fromkeys(SETTINGS) | {"LIMIT": Setting(5)})
     assert "equest" not in Browser(ada).text(url)
+
+
+def test_list_tells_the_author_of_a_declined_request_until_the_next_one(ada, bob):
+    author = Browser(ada)
+    number = ask(PRICE=12)
+    approvals.decline(number, user=bob, comment="Too high")
+    note = f"Request {number} of ada was declined by bob. Too high"
+    assert note in author.text(LIST)
+    assert note not in Browser(bob).text(LIST)
+    ask(PRICE=11)
+    assert note not in author.text(LIST)
+
+
+def test_declined_request_leaves_the_list_after_a_week_or_a_change(ada, bob):
+    author = Browser(ada)
+    approvals.decline(ask(PRICE=12, CARDS=False), user=bob)
+    with approvals.without_approval("Agreed"):
+        config.PRICE = 11
+    assert author.text(LIST).count("was declined") == 1
+    with time_machine.travel(time.time() + 8 * 24 * 3600):
+        assert "was declined" not in author.text(LIST)
+
+
+def test_approver_is_warned_of_a_space_in_a_secret(bob):
+    number = ask(TOKEN="hunter2 ")
+    assert "TOKEN begins or ends with a space" in Browser(bob).text(f"{REQUESTS}{number}/")

@@ -27,6 +27,7 @@ from ...state_machine import ChangeRequest, Value
 from ...writing.missing_names import missing_names
 from ..changes import Author, author_of, value_display
 from ..problems import not_found
+from .failed_requests import FailedRequest, failed_requests
 
 MAX_CHARACTERS: Final = 2000
 """A longer value is edited on the setting's own page."""
@@ -49,6 +50,7 @@ class SettingDetails:
     """Warnings about groups, users and attributes that the rules refer to but that do not exist."""
     changeable_ids: Collection[int] = ()
     """The scheduled changes, and ends of temporary values, that this user may change as a whole."""
+    failed_request: FailedRequest | None = None
 
     @property
     def name(self) -> str:
@@ -176,7 +178,11 @@ def named_setting(request: HttpRequest, *, for_visitors: bool = False) -> tuple[
 
 
 def load_details(
-    settings: Mapping[str, Setting[Any]], stored: Mapping[str, Value], user: Any
+    settings: Mapping[str, Setting[Any]],
+    stored: Mapping[str, Value],
+    user: Any,
+    *,
+    with_failed_requests: bool = False,
 ) -> dict[str, SettingDetails]:
     """The details of each setting, in order, with a constant number of queries."""
     states = current_states(settings, stored)
@@ -194,6 +200,9 @@ def load_details(
     changeable_ids: set[int] = set()
     if any(state.end or state.planned for state in states.values()):
         changeable_ids = _changeable_schedule_ids(stored, user)
+    failed = {}
+    if with_failed_requests and any(setting.approval for setting in settings.values()):
+        failed = failed_requests(user, last_changes)
     details = {}
     for name, setting in settings.items():
         state = states[name]
@@ -207,6 +216,7 @@ def load_details(
             is_dismissed=name in last_changes and is_dismissed(last_changes[name], stored),
             missing=missing.get(name, ()),
             changeable_ids=changeable_ids,
+            failed_request=failed.get(name),
         )
     return details
 

@@ -51,7 +51,7 @@ class SettingsPages(PageAdmin):
         in_group_order: dict[str, Setting[Any]] = {}
         for names in groups().values():
             in_group_order |= {name: settings[name] for name in names if name in settings}
-        details = load_details(in_group_order, stored, request.user)
+        details = load_details(in_group_order, stored, request.user, with_failed_requests=True)
         to_approve = {filed.number for row in details.values() for filed in row.to_answer}
         filters = ListForm(details, request.GET)
         problem = None
