@@ -23,6 +23,7 @@ SAVE = "[name=_save]"
 REVIEW = "[name=_preview]"
 START = "[name=apply_at]"
 HOME = "#site-name a"
+NOTE = ".raft-note[role=alert]"
 
 
 @pytest.fixture(scope="module")
@@ -87,6 +88,58 @@ def test_input_does_not_return_to_a_setting_that_was_changed_since(clinic, tab, 
             tab.follow(HOME)
         tab.navigate("history.back()" if way == "back" else "location.reload()")
         assert (tab.on(amount, "value"), tab.on(unit, "text")) == (str(hours), "hours")
+        if way == "back":
+            assert tab.on(NOTE, "textContent").endswith("your input was dropped: SLOT.")
+
+
+def test_edits_that_were_found_by_two_searches_both_return(tab, admin):
+    tab.open(admin + LIST)
+    for name, value in (("LIMIT", "11"), ("BANNER", "Closed")):
+        tab.type("[name=q]", name)
+        tab.type(f"[name=value-{name}]", value)
+    tab.follow(REVIEW)
+    tab.navigate("history.back()")
+    tab.wait_for("document.querySelectorAll('.raft-changed').length == 2")
+    tab.follow(SAVE)
+    assert (config.LIMIT, config.BANNER) == (11, "Closed")
+
+
+@pytest.mark.parametrize("path", [LIST, f"{LIST}edit/?group="], ids=["list", "group"])
+def test_only_the_overtaken_input_is_dropped(declare, tab, admin, path):
+    declare(LIMIT=Setting(10, label="Orders"), LIMIT_NOTE=Setting(""))
+    tab.open(admin + path)
+    tab.type("[name=value-LIMIT]", "11")
+    tab.type("[name=value-LIMIT_NOTE]", "Closed")
+    tab.type("[name=comment]", "Works")
+    tab.follow(REVIEW)
+    config.LIMIT = 12
+    tab.navigate("history.back()")
+    assert tab.on(NOTE, "textContent").endswith("your input was dropped: Orders.")
+    tab.follow(SAVE)
+    assert (config.LIMIT, config.LIMIT_NOTE) == (12, "Closed")
+    assert history.changes()[0].comment == "Works"
+
+
+def test_own_save_is_not_reported_as_dropped_input(tab, admin):
+    for number, path in enumerate((LIST, f"{LIST}edit/?name=LIMIT")):
+        tab.open(admin + path)
+        tab.type("[name=value-LIMIT]", str(number))
+        tab.follow(SAVE)
+        tab.navigate("history.back()")
+        assert tab.evaluate(f"document.querySelectorAll('{NOTE}').length") == 0
+
+
+def test_note_asks_for_the_file_and_the_secret_again(declare, tab, admin):
+    declare(TERMS=Setting(None, type="file"), KEY=Setting("", secret=True))
+    tab.open(f"{admin}{LIST}edit/?group=")
+    tab.evaluate("void (window.chosen = new DataTransfer()).items.add(new File(['a'], 'a.txt'))")
+    tab.on("[type=file]", "files = window.chosen.files, null")
+    tab.type("[name=value-KEY]", "hidden")
+    tab.follow(REVIEW)
+    tab.navigate("history.back()")
+    assert tab.on(NOTE, "textContent") == (
+        "Choose the file again for: TERMS. Your input could not be kept. Enter it again for: KEY."
+    )
 
 
 def test_rules_and_times_return_after_a_review_also_of_a_corrected_form(tab, admin):
@@ -143,6 +196,7 @@ def test_value_does_not_return_without_its_half_typed_start(tab, admin):
     tab.follow(HOME)
     tab.navigate("history.back()")
     assert tab.on("[name=value-LIMIT]", "value") == "10"
+    assert tab.on(NOTE, "textContent").endswith("Enter it again for: LIMIT.")
 
 
 def test_scheduled_change_cannot_be_moved_to_the_31st_of_november(tab, admin):

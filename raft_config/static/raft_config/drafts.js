@@ -3,13 +3,15 @@
    The browser must not do this itself, so our forms have autocomplete="off". It loads the page anew,
    and would refill untouched switches and selects too. Save would then undo a colleague's change.
 
-   A draft is kept in the page's entry of the browser's history. It leaves out untouched settings,
-   and comes back only if nobody has changed its own settings since. This script runs before the
-   rule builder and the project's widgets, which then start from the restored values. */
+   A draft is kept in the page's entry of the browser's history. It leaves out untouched settings.
+   The input for a setting comes back only if nobody has changed that setting since, and a note names
+   the input that does not. This script runs before the rule builder and the project's widgets, which
+   then start from the restored values. */
 "use strict";
 
 class RaftDraft {
   static navigation = performance.getEntriesByType("navigation")[0];
+  static SECRET_OR_FILE = "[type=password], [autocomplete=new-password], [type=file]";
 
   /* Counts the saves in this tab. A save ends with a redirect, unlike a review or an error. */
   static countSave() {
@@ -25,6 +27,7 @@ class RaftDraft {
     this.form = form;
     this.key = `raft-draft-${form.dataset.raftDraft}`;
     this.builder = form.querySelector("[data-raft-builder]");
+    this.query = location.search; // a search in the list changes it later
     // The answer to a POST already has input in it, which cannot be told from the stored values.
     this.loaded = form.closest("[data-raft-posted]") ? { values: {} } : this.content();
   }
@@ -41,7 +44,7 @@ class RaftDraft {
     return Array.from(this.form.querySelectorAll(":is(input, select, textarea)[name]")).filter((field) => {
       const row = field.closest("[data-raft-number]");
       if (row && !rows.has(row)) return false;
-      return !field.matches("[type=hidden], [type=submit], [type=file], [type=password], [autocomplete=new-password]");
+      return !field.matches(`[type=hidden], [type=submit], ${RaftDraft.SECRET_OR_FILE}`);
     });
   }
 
@@ -66,13 +69,41 @@ class RaftDraft {
     else field.value = values.shift() ?? "";
   }
 
-  /* What the page knows about the settings that these fields belong to. */
-  version(fieldNames) {
+  /* What the page knows about each setting. A form with rules or steps counts as one, named "". */
+  versions() {
     const { shown, index } = this.form.elements;
-    if (!shown) return index.value;
-    if (this.builder) return shown.value;
-    const isEdited = ([setting]) => fieldNames.some((name) => name.includes(`-${setting}`));
-    return JSON.stringify(Object.entries(JSON.parse(shown.value)).filter(isEdited).sort());
+    if (this.builder) return new Map([["", (shown ?? index).value]]);
+    const states = Object.entries(JSON.parse(shown.value));
+    return new Map(states.map(([name, state]) => [name, JSON.stringify(state)]));
+  }
+
+  /* Which of the settings a field belongs to; undefined for the comment and for shared times. */
+  settingOf(field, names) {
+    if (this.builder) return field.name === "comment" ? undefined : "";
+    // A widget adds its own endings, as in value-START_0. The longest name tells FEE_EU from FEE.
+    const matches = names.filter((name) => field.name.includes(`-${name}`));
+    return matches.sort((first, second) => second.length - first.length)[0];
+  }
+
+  /* Describes each setting that has one of the `kept` or `lost` fields. */
+  editedSettings({ kept, lost, hasNewRows }) {
+    const versions = this.versions();
+    const names = Array.from(versions.keys());
+    const settings = new Map();
+    const add = (name, element) => {
+      const label = element.closest("[data-raft-label]")?.dataset.raftLabel ?? name;
+      if (!settings.has(name)) settings.set(name, { name, label, version: versions.get(name), fields: [] });
+      return settings.get(name);
+    };
+    if (hasNewRows) add("", this.builder);
+    for (const field of [...kept, ...lost]) {
+      const name = this.settingOf(field, names);
+      if (name === undefined) continue;
+      const setting = add(name, this.builder ?? field);
+      setting.fields.push(field.name);
+      if (lost.includes(field)) setting.problem = field.type === "file" ? "file" : "lost";
+    }
+    return Array.from(settings.values());
   }
 
   store(draft) {
@@ -81,11 +112,6 @@ class RaftDraft {
   }
 
   save({ isSubmitted }) {
-    // Half a date cannot be restored, and a change that came back without its start would begin now.
-    if (this.form.elements.apply_at?.validity.badInput) {
-      this.store(undefined);
-      return;
-    }
     // Half a value reads as empty. So does the admin's chooser with two boxes, until it is submitted.
     const readable = this.fields().filter((field) => !field.validity.badInput && (isSubmitted || !field.matches("select.filtered")));
     const { rows, values } = this.content(readable);
@@ -93,9 +119,17 @@ class RaftDraft {
     for (const name of Object.keys(values)) {
       if (!differ(values[name], this.loaded.values[name])) delete values[name];
     }
-    const names = Object.keys(values);
-    const isEdited = names.length > 0 || differ(rows, this.loaded.rows);
-    this.store(isEdited ? { rows, values, version: this.version(names), isSubmitted, saves: RaftDraft.saves() } : undefined);
+    const kept = readable.filter((field) => Object.hasOwn(values, field.name));
+    const isLost = (field) => field.validity.badInput || (field.matches(RaftDraft.SECRET_OR_FILE) && field.value !== field.defaultValue);
+    const lost = Array.from(this.form.querySelectorAll("input, textarea")).filter(isLost);
+    const hasNewRows = this.builder && differ(rows, this.loaded.rows);
+    const settings = this.editedSettings({ kept, lost, hasNewRows });
+    if (kept.length === 0 && settings.length === 0) {
+      this.store(undefined);
+      return;
+    }
+    const lacksStart = lost.includes(this.form.elements.apply_at);
+    this.store({ rows, values, settings, lacksStart, isSubmitted, query: this.query, saves: RaftDraft.saves() });
   }
 
   saveWhileEditing() {
@@ -120,23 +154,72 @@ class RaftDraft {
 
   restore() {
     const draft = structuredClone(history.state?.[this.key]);
-    if (!draft) return;
-    const isRevisit = RaftDraft.navigation?.type === "back_forward";
+    if (!draft?.settings) return;
+    const isRevisit = RaftDraft.navigation?.type === "back_forward" || draft.isReloading;
+    const wasSaved = draft.isSubmitted && draft.saves !== RaftDraft.saves();
+    const versions = this.versions();
+    const isOvertaken = ({ name, version }) => version !== versions.get(name);
     // Among several settings, a value that was scheduled or undone would be saved again unnoticed.
-    const isUsedUp = !this.builder && draft.isSubmitted && draft.saves !== RaftDraft.saves();
-    if (!isRevisit || isUsedUp || draft.version !== this.version(Object.keys(draft.values))) {
+    const isUsedUp = wasSaved && (!this.builder || draft.settings.some(isOvertaken));
+    if (!isRevisit || isUsedUp) {
       this.store(undefined);
       return;
     }
-    if (this.builder) this.restoreRows(draft.rows);
-    for (const field of this.form.elements) {
-      // An editor that has hidden its field already would not show the restored value.
-      if (!Object.hasOwn(draft.values, field.name) || field.style.display === "none") continue;
-      RaftDraft.write(field, draft.values[field.name]);
-      field.closest("details")?.toggleAttribute("open", true);
+    // A search has only hidden the other edited rows, but the page of that search lacks them.
+    const isReloading = draft.query !== location.search && draft.settings.some(({ name }) => !versions.has(name));
+    this.store({ ...draft, isReloading });
+    if (isReloading) {
+      history.replaceState(history.state, "", location.pathname + draft.query);
+      location.reload();
+      return;
     }
+    for (const setting of draft.settings) {
+      // Half a date cannot be restored, and a change that came back without its start would begin now.
+      if (isOvertaken(setting) || draft.lacksStart) {
+        setting.problem = isOvertaken(setting) ? "overtaken" : "lost";
+        setting.fields.forEach((name) => delete draft.values[name]);
+      } else if (this.builder) {
+        this.restoreRows(draft.rows);
+        this.markUnsaved();
+      }
+    }
+    this.restoreValues(draft);
+    if (!wasSaved) this.reportProblems(draft.settings);
+  }
+
+  restoreValues({ values, settings }) {
+    for (const field of this.form.elements) {
+      if (!Object.hasOwn(values, field.name)) continue;
+      // An editor that has hidden its field already would not show the restored value.
+      if (field.style.display === "none") {
+        const setting = settings.find(({ fields }) => fields.includes(field.name));
+        if (setting) setting.problem = "lost";
+        continue;
+      }
+      RaftDraft.write(field, values[field.name]);
+      field.closest("details")?.toggleAttribute("open", true);
+      this.markUnsaved();
+    }
+  }
+
+  markUnsaved() {
     this.form.closest("details")?.toggleAttribute("open", true);
     this.form.toggleAttribute("data-raft-unsaved", true);
+  }
+
+  reportProblems(settings) {
+    const sentences = [];
+    for (const [problem, sentence] of Object.entries(document.getElementById("raft-draft-notes").dataset)) {
+      const labels = settings.filter((setting) => setting.problem === problem).map(({ label }) => label);
+      if (labels.length > 0) sentences.push(sentence.replace("#", () => labels.join(", ")));
+    }
+    if (sentences.length === 0) return;
+    const note = Object.assign(document.createElement("p"), { className: "raft-note", role: "alert" });
+    note.textContent = sentences.join(" ");
+    this.form.prepend(note);
+    this.form.closest("details")?.toggleAttribute("open", true);
+    // The browser first returns to where the page was scrolled.
+    window.addEventListener("load", () => setTimeout(() => note.scrollIntoView({ block: "center" })));
   }
 
   restoreRows(numbers) {
