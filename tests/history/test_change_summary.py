@@ -188,7 +188,7 @@ def test_admin_notification_and_command_line_use_the_same_sentence(admin_client)
     config.set("SIZE", Conditional(20, {"50 %": 30}))
     change, sentence = history.changes()[0], "Share 25 % → 50 %; removed Wholesale"
     page = strip_tags(admin_client.get("/admin/raft_config/change/").content.decode())
-    assert f"SIZE {sentence}" in page.replace("→to", "→")
+    assert f"SIZE {sentence}" in " ".join(page.split()).replace("→to", "→")
     message = Message("setting.changed", 1, Note(0), {"SIZE": (change.old, change.new)})
     assert f"SIZE: {sentence}" in message.text.splitlines()
     assert run("history").lines[0].endswith(f"SIZE: {sentence}".replace("→", "->"))
