@@ -16,7 +16,7 @@ from dataclasses import replace
 from datetime import datetime
 from typing import Any, Final, NamedTuple
 
-from django.db.models import Exists, Max, Min, OuterRef, Q, QuerySet, TextField, Value
+from django.db.models import Max, Min, Q, QuerySet, TextField, Value
 from django.db.models.functions import Coalesce, Concat, Lower, StrIndex, Substr
 from django.db.models.lookups import IContains, IStartsWith
 
@@ -201,11 +201,10 @@ def latest(names: Collection[str] | None = None) -> dict[str, Change]:
         return {name: last[0]} if last else {}
     present = present_names()
     edits = _rows().exclude(origin=Origin.MAINTENANCE)
-    later_edits = edits.filter(name=OuterRef("name"), index__gt=OuterRef("index"))
-    rows = edits.filter(~Exists(later_edits))
     if names is not None:
         present = {old: name for old, name in present.items() if name in names}
-        rows = rows.filter(name__in={*names, *present})
+        edits = edits.filter(name__in={*names, *present})
+    rows = edits.filter(index__in=_index_for_each_name(edits, Max))
     last_changes: dict[str, Change] = {}
     for change in _load_changes(rows):  # the newest first
         last_changes.setdefault(present.get(change.name, change.name), change)
@@ -409,17 +408,17 @@ def _states_at(index: int) -> NameStates:
     applied in between.
     """
     later = _rows().filter(index__gt=index)
-    earlier = later.filter(name=OuterRef("name"), index__lt=OuterRef("index"))
-    first_changes = later.filter(~Exists(earlier)).order_by()
+    first_changes = later.filter(index__in=_index_for_each_name(later, Min)).order_by()
     values = StoredValue.objects.using(database()).order_by()
     rows = values.values_list("name", "text", "index", Value(value=False)).union(
         first_changes.values_list("name", "old_text", "index", Value(value=True)), all=True
     )
     past: dict[str, str | None] = {}
     current: dict[str, tuple[str | None, int]] = {}
-    for name, text, row_index, is_old in rows:
+    oldest_first = sorted(rows, key=lambda row: row[2])
+    for name, text, row_index, is_old in oldest_first:
         if is_old:
-            past[name] = text
+            past.setdefault(name, text)
         else:
             current[name] = (text, row_index)
     # Check this last: entries that were applied in the meantime may have trimmed the history.
@@ -434,6 +433,15 @@ def _states_at(index: int) -> NameStates:
         past_text = past.get(name, current_text)  # without a later change, it is the same now
         states[name] = NameState(past_text, current_text, current_index)
     return states
+
+
+def _index_for_each_name(rows: QuerySet[ChangeRow], choose: type[Min | Max]) -> QuerySet[Any]:
+    """A subquery for the first or last index of each name. Other names may have rows there too.
+
+    NOT EXISTS would select exactly one row for each name. But PostgreSQL takes quadratic time for
+    that if one setting fills the history.
+    """
+    return rows.order_by().values("name").annotate(chosen=choose("index")).values("chosen")
 
 
 def _unavailable(index: int) -> HistoryUnavailableError:

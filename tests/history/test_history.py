@@ -246,3 +246,9 @@ def test_one_name_need_not_be_in_a_list(do):
 def test_wrong_argument_is_named(name, value):
     with pytest.raises((TypeError, ValueError), match=f"`{name}`"):
         history.changes(**{name: value})
+
+
+def test_first_and_last_change_of_a_name_are_found_among_entries_with_several_names(do):
+    do(put({"A": "1", "B": "1"}), put({"A": "2"}), put({"A": "3", "B": "3"}), put({"A": "4"}))
+    assert history.texts_at(1) == {"A": "1", "B": "1"}
+    assert {name: change.index for name, change in history.latest().items()} == {"A": 4, "B": 3}
