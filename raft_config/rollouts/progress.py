@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from datetime import timezone
-from itertools import pairwise, takewhile
+from itertools import takewhile
 from typing import Any, Final
 
 from django.utils.translation import gettext as _
@@ -23,7 +23,6 @@ from ..live.rollout import Rollout
 from ..live.setting_state import (
     SettingState,
     before_and_after,
-    is_rule_edit,
     is_take_back,
     setting_state_of,
     state_in,
@@ -32,13 +31,14 @@ from ..models import Change
 from ..schema import Setting, declared, display_text, resolve, shorten
 from ..schema.formatting import written_text
 from ..schema.strict_json import parse_cases
-from ..state_machine import Plan, Record, StrEnum
+from ..state_machine import Origin, Plan, Record, StrEnum
 from ..storage.buckets import Tally
 from ..storage.tallies import CURRENT_SECONDS, Progress, Tallies
 from . import guard
 from .guard import GuardOutcome, Verdict
 from .needs import Estimate, estimate
 from .shares import can_defer, watched_share
+from .step_timer import timer_start
 
 MAX_SHOWN_VALUE: Final = 80
 
@@ -288,7 +288,10 @@ def status(name: str) -> RolloutStatus | None:
     else:
         state = RUNNING
 
-    since = _timer_start(rows) if rows else _changed_at(index, alias)
+    if rows:
+        since = timer_start(name, _with_older_changes(name, rows))
+    else:
+        since = _changed_at(index, alias)
     changes = []
     for row in rows:
         before, after = before_and_after(row)
@@ -323,20 +326,15 @@ def under_way() -> list[RolloutStatus]:
     return statuses
 
 
-def _timer_start(rows: Sequence[Record]) -> float:
-    """The time of the latest change, except for edits of the other rules. `rows` are newest first.
-
-    If those restarted the timer, a daily `add_to_flag` would keep a step of one day from ending.
-    """
-    # The first change after a rename has a second row, which removes the former name.
-    set_at = {row.index for row in rows if row.new}
-    changes = [row for row in rows if row.new or row.index not in set_at]
-    for change, previous in pairwise(changes):
-        before = state_in(previous.name, previous.new)
-        after = state_in(change.name, change.new)
-        if not is_rule_edit(before, after):
-            return change.note.changed_at
-    return rows[-1].note.changed_at
+def _with_older_changes(name: str, recent: Sequence[Record]) -> Iterator[Record]:
+    """Yield the `recent` changes of a setting, and then load older ones as they are needed."""
+    yield from recent
+    if len(recent) < SEARCHED_CHANGES:
+        return
+    before_index = recent[-1].index + 1  # `recent` may end between two rows of one change
+    while page := records.changes(names=[name], before_index=before_index, limit=SEARCHED_CHANGES):
+        yield from (row for row in page if row.note.origin != Origin.MAINTENANCE)
+        before_index = page[-1].index
 
 
 def _changed_at(index: int, alias: str) -> float:

@@ -9,7 +9,7 @@ from django.contrib.auth.models import User
 from django.core.exceptions import ValidationError
 from django.utils import timezone
 
-from raft_config import Conditional, approvals, config, rollouts
+from raft_config import Conditional, approvals, config, history, rollouts
 from raft_config.exceptions import (
     AwaitingApprovalError,
     ConflictError,
@@ -18,7 +18,7 @@ from raft_config.exceptions import (
 )
 from raft_config.flags import add_to_flag, remove_from_flag
 from raft_config.history.states import current_state
-from raft_config.rollouts import changes, progress
+from raft_config.rollouts import changes, progress, step_timer
 from raft_config.schema import Setting
 from raft_config.writing import delivery
 from raft_config.writing.reverts import plan_restore
@@ -79,13 +79,38 @@ def test_step_timer_visitors_and_counts_stay():
     assert rollouts.status("BETA").tally.new.requests == 2 * sum(values)
 
 
-def test_timer_starts_at_the_oldest_edit_if_the_step_is_too_far_back(monkeypatch):
-    monkeypatch.setattr(progress, "SEARCHED_CHANGES", 2)
-    start("50 %")
-    for customer in (7, 8):
+@pytest.mark.parametrize("edits", [2, 3, 8])
+def test_timer_outlasts_more_edits_than_are_searched_at_once(monkeypatch, edits):
+    monkeypatch.setattr(progress, "SEARCHED_CHANGES", 3)
+    start("10 %", "50 %")
+    rollouts.next_step("BETA")
+    (step,) = history.changes(limit=1)
+    for customer in range(edits):
         add_to_flag("BETA", "customer", customer)
-    status = rollouts.status("BETA")
-    assert status.since == status.changes[0].note.changed_at
+    monkeypatch.setattr(step_timer, "_last_answers", {})  # as in another process
+    assert rollouts.status("BETA").since == step.note.changed_at
+
+
+def test_timer_outlasts_many_edits_around_a_rename(monkeypatch, deploy):
+    monkeypatch.setattr(progress, "SEARCHED_CHANGES", 3)
+    start("50 %")
+    since = rollouts.status("BETA").since
+    deploy(NEW=Setting(default=False, renamed_from=["BETA"]))
+    for customer in range(4):
+        add_to_flag("NEW", "customer", customer)
+        monkeypatch.setattr(step_timer, "_last_answers", {})
+        assert rollouts.status("NEW").since == since
+
+
+def test_earlier_edits_are_not_loaded_again_at_each_poll(monkeypatch):
+    monkeypatch.setattr(progress, "SEARCHED_CHANGES", 4)
+    start("50 %")
+    for customer in range(6):
+        add_to_flag("BETA", "customer", customer)
+    since = rollouts.status("BETA").since
+    add_to_flag("BETA", "customer", 7)
+    monkeypatch.delattr(progress.records, "changes")
+    assert rollouts.status("BETA").since == since
 
 
 def test_guard_still_takes_it_back_and_leaves_the_exceptions():
