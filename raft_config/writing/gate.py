@@ -235,7 +235,8 @@ def _kept_by(command: CancelSchedule) -> dict[str, str | None]:
     end = state.scheduled.get(command.schedule_id)
     if not (end and is_end(end)):
         return {}
-    return {name: state.temporary_text(end, name) for name in state.still_wanted(end)}
+    kept = {name: state.temporary_text(end, name) for name in state.still_wanted(end)}
+    return _only_settings(kept)
 
 
 def _affected_texts(command: AnyCommand) -> Mapping[str, str | None]:
@@ -247,14 +248,19 @@ def _affected_texts(command: AnyCommand) -> Mapping[str, str | None]:
             # the other settings would lose their change without anybody approving that.
             if _scheduled_texts(schedule_id, command.request_id).keys() - texts.keys():
                 raise _not_a_change()
-        return {name: text for name, text in texts.items() if not is_internal(name)}
+        return _only_settings(texts)
     if isinstance(command, Rewrite):  # only a removal changes what a setting means
         return dict.fromkeys(command.removed)
     if isinstance(command, MachineCommand | SkipCommand):
         return {}
     if not isinstance(command, CancelSchedule):
         raise _not_a_change()
-    return _scheduled_texts(command.schedule_id, command.request_id)
+    return _only_settings(_scheduled_texts(command.schedule_id, command.request_id))
+
+
+def _only_settings(texts: Mapping[str, str | None]) -> dict[str, str | None]:
+    """Leave out the package's own records, such as the one that comes with a roll-out."""
+    return {name: text for name, text in texts.items() if not is_internal(name)}
 
 
 def _scheduled_texts(schedule_id: int, request_id: str) -> Mapping[str, str | None]:

@@ -361,3 +361,21 @@ def test_tests_of_a_project_need_no_approval_to_override_a_value(monkeypatch):
     config.PRICE = 2
     assert (config.PRICE, history.changes(), approvals.open_requests()) == (2, [], [])
     assignments.end_test()
+
+
+@pytest.mark.parametrize("cancel", [proposals.cancel_schedule, config.revert])
+def test_scheduled_rollout_is_cancelled_with_approval(bob, cancel):
+    number = filed(rollouts.start, "PRICE", 8, [("10 %", "1d")], apply_at=later(days=3))
+    index = approvals.approve(number, user=bob)
+    number = filed(cancel, index)
+    assert [*approvals.find_request(number).names] == ["PRICE"]
+    assert len(history.scheduled()) == 1
+    approvals.approve(number, user=bob)
+    assert (history.scheduled(), rollouts.status("PRICE")) == ([], None)
+
+
+def test_end_of_a_temporary_rollout_is_cancelled_with_approval(bob):
+    number = filed(rollouts.start, "PRICE", 8, [("10 %", "1d")], expires_at=later(days=3))
+    index = approvals.approve(number, user=bob)
+    approvals.approve(filed(proposals.cancel_schedule, index), user=bob)
+    assert (history.scheduled(), rollouts.status("PRICE").state) == ([], "running")
