@@ -43,7 +43,7 @@ from .kinds import (
 from .labels import member_labels
 from .masking import REPEATS_A_PART
 from .registry import kind_of_value, type_of_kind
-from .size import most_items, require_room_for_items, require_room_for_json
+from .size import most_items, require_room, require_room_for_items, require_room_for_json
 from .strict_json import plain_value
 from .text import (
     amount_and_unit,
@@ -76,6 +76,7 @@ _EXAMPLES: Final = {
     "timedelta": "90s|30m|12h|14d",
     "uuid": "123e4567-e89b-12d3-a456-426614174000",
 }
+_MAX_REPEATED_CHARACTERS: Final = 200
 _FREE_TEXT: Final = (None, "str")
 _PARSERS_WITH_COMMAS: Final[Mapping[str, Callable[[str], object]]] = {
     "float": parse_float,
@@ -95,11 +96,15 @@ _UNREADABLE: Final = (
 
 _SEPARATORS: Final = ",;\t\N{FULLWIDTH COMMA}\N{FULLWIDTH SEMICOLON}\N{IDEOGRAPHIC COMMA}،؛"
 _QUOTES: Final = "\"'“”„«»\N{LEFT SINGLE QUOTATION MARK}\N{RIGHT SINGLE QUOTATION MARK}"
+# These two repeat their group once for each quote or comma. A group that is repeated for each
+# character would take 200 bytes of memory for each.
+_WITHIN_QUOTES: Final = r'[^"]*(?:""[^"]*)*'
+_BARE_ITEM: Final = rf"[^{_SEPARATORS}]*(?:(?<=\d),(?=\d)[^{_SEPARATORS}]*)*"
 _CELL: Final = (
-    rf'[^\S\t]*(?:(?:"(?P<doubled>(?:[^"]|"")*)"|[{_QUOTES}](?P<quoted>[^{_QUOTES}]*)[{_QUOTES}])'
-    rf"[^\S\t]*|(?P<bare>(?:[^{_SEPARATORS}]|(?<=\d),(?=\d))*))(?P<end>[{_SEPARATORS}]|\Z)"
+    rf'[^\S\t]*(?:(?:"(?P<doubled>{_WITHIN_QUOTES})"|[{_QUOTES}](?P<quoted>[^{_QUOTES}]*)[{_QUOTES}])'
+    rf"[^\S\t]*|(?P<bare>{_BARE_ITEM}))(?P<end>[{_SEPARATORS}]|\Z)"
 )
-_QUOTED_ITEM: Final = rf'"(?:[^"]|"")*"|[{_QUOTES}][^{_QUOTES}]*[{_QUOTES}]'
+_QUOTED_ITEM: Final = rf'"{_WITHIN_QUOTES}"|[{_QUOTES}][^{_QUOTES}]*[{_QUOTES}]'
 _QUOTED_ITEM_OR_COMMA: Final = rf"(?<![^,;\s])(?P<item>{_QUOTED_ITEM})(?![^,;\s])|,"
 _HAS_MARKS: Final = f"[{_SEPARATORS}{_QUOTES}]"
 _INVISIBLE: Final = "\N{ZERO WIDTH NO-BREAK SPACE}\N{ZERO WIDTH SPACE}"
@@ -273,7 +278,7 @@ class Items:
                     return parse_float(cell)
             if getattr(error, "code", None) == "ambiguous":  # the message already quotes the input
                 raise
-            quoted_cell = _("“%s”") % cell
+            quoted_cell = _("“%s”") % _beginning_of(cell)
             problem = " ".join(error.messages)
             raise ValidationError(f"{quoted_cell}: {problem}") from error
 
@@ -282,6 +287,7 @@ class Items:
 
         In a column, `7,19` is one number. Anywhere else, it could also be two.
         """
+        require_room(line)
         if not re.search(_HAS_MARKS, line):
             return self._unquoted(line, line) if line else []
         item_end = rf"[^{_SEPARATORS}\s]\s?[{_SEPARATORS}]"
@@ -517,6 +523,13 @@ def _quoted(text: str) -> str:
     return '"' + text.replace('"', '""') + '"'
 
 
+def _beginning_of(text: str) -> str:
+    """As much of the input as a message should repeat."""
+    if len(text) <= _MAX_REPEATED_CHARACTERS:
+        return text
+    return f"{text[:_MAX_REPEATED_CHARACTERS]}…"
+
+
 def at_line(number: int, error: ValidationError) -> ValidationError:
     return _error_at(_("Line %(number)d: %(problem)s"), number, error)
 
@@ -527,5 +540,9 @@ def _error_at(place: str, number: int, error: ValidationError) -> ValidationErro
 
 
 def _two_meanings(text: str, first: str, second: str) -> ValidationError:
-    facts = {"text": text, "first": first, "second": second}
+    facts = {
+        "text": _beginning_of(text),
+        "first": _beginning_of(first),
+        "second": _beginning_of(second),
+    }
     return ValidationError(_("“%(text)s” has two meanings. Write %(first)s or %(second)s.") % facts)
