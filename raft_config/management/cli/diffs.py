@@ -78,6 +78,21 @@ def difference_lines(differences: Iterable[Difference]) -> list[str]:
     ]
 
 
+def removed_rule_lines(differences: Iterable[Difference]) -> list[str]:
+    """Name each rule whose condition the new value no longer has."""
+    lines = []
+    for name, old, new in differences:
+        before = state_in(name, old)
+        if before.setting is None:
+            continue
+        kept = {condition for condition, _value in state_in(name, new).cases}
+        for condition, value in before.cases:
+            if condition not in kept:
+                facts = {"name": name, "rule": f"{condition}: {value_line(before.setting, value)}"}
+                lines.append(one_line(_("This removes a rule of %(name)s: %(rule)s") % facts))
+    return lines
+
+
 def difference_data(differences: Iterable[Difference]) -> dict[str, dict[str, Any]]:
     return {difference.name: pair_data("from", "to", difference) for difference in differences}
 

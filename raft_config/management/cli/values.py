@@ -31,7 +31,7 @@ from ...schema.formatting import json_value
 from ...writing.outcomes import Outcome
 from ...writing.plan import ChangePlan, plan_switch
 from .command import Subcommand, one_version, require_setting
-from .diffs import present_line, value_line
+from .diffs import present_line, removed_rule_lines, value_line
 from .files import read_input, read_standard_input
 from .terminal import Exit, Terminal, json_option, local_time, one_line, prompt
 from .write_options import (
@@ -254,7 +254,10 @@ def _set(terminal: Terminal, options: Namespace) -> Exit:
         value = stored[name].value if is_plain else stored[name].given
         data[name] = json_value(require_setting(name), value)
         lines.append(f"{name} = {value_line(require_setting(name), value)}")
-    lines += [_set_summary(outcome), *consequence_lines(outcome)]
+    lines.append(_set_summary(outcome))
+    if options.when or options.for_everybody:
+        lines += removed_rule_lines(outcome.differences)
+    lines += consequence_lines(outcome)
     return terminal.answer({**outcome.as_data(), "values": data}, lines)
 
 
@@ -363,10 +366,10 @@ def _reset(terminal: Terminal, options: Namespace) -> Exit:
         return write_plan(terminal, options, lambda: plan)
     outcome = write(options, lambda: plan)
     facts = {"names": ", ".join(options.names), "index": outcome.index}
-    line = _("Reset %(names)s (index %(index)d)") % facts
-    return terminal.answer(
-        {**outcome.as_data(), "reset": options.names}, [line, *consequence_lines(outcome)]
-    )
+    lines = [_("Reset %(names)s (index %(index)d)") % facts]
+    lines += removed_rule_lines(outcome.differences)
+    lines += consequence_lines(outcome)
+    return terminal.answer({**outcome.as_data(), "reset": options.names}, lines)
 
 
 def _switch_arguments(parser: ArgumentParser) -> None:

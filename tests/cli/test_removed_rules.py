@@ -1,0 +1,53 @@
+"""A command names the rules that it removes."""
+
+from __future__ import annotations
+
+from enum import Enum
+
+import pytest
+from django import forms
+
+from raft_config import Conditional, Setting, config
+
+from .conftest import run
+
+STAFF = "This removes a rule of MAX_ITEMS: staff: 50"
+SHARE = "This removes a rule of MAX_ITEMS: 10 %: 30"
+
+
+@pytest.mark.parametrize(
+    ("command", "expected"),
+    [
+        ("set MAX_ITEMS 20 --when superuser 60", [STAFF, SHARE]),
+        ("set MAX_ITEMS 20 --when staff 60", [SHARE]),
+        ("set MAX_ITEMS 20 --when staff 60 --apply-at 2099-01-01", [SHARE]),
+        ("set MAX_ITEMS 20 --for-everybody", [STAFF, SHARE]),
+        ("reset MAX_ITEMS", [STAFF, SHARE]),
+        ("set MAX_ITEMS 25", []),
+        ("set MAX_ITEMS 25 --apply-at 2099-01-01", []),
+    ],
+)
+def test_only_the_rules_that_go_are_named(command, expected):
+    config.MAX_ITEMS = Conditional(20, {"staff": 50, "10 %": 30})
+    ended = run(*command.split())
+    assert ended.code == 0
+    assert [line for line in ended.lines if "removes" in line] == expected
+
+
+def test_removed_rule_of_a_password_is_masked(settings):
+    password = Setting("none", type=lambda: forms.CharField(widget=forms.PasswordInput))
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"KEY": password}}
+    config.KEY = Conditional("live", {"staff": "sandbox", "10 %": "trial"})
+    ended = run("set", "KEY", "live", "--when", "10 %", "trial")
+    assert ended.lines[2:] == ["This removes a rule of KEY: staff: ********"]
+
+
+def test_removed_rule_is_named_even_if_its_value_cannot_be_read(settings):
+    def declare(members):
+        provider = Enum("Provider", {name: name for name in members})
+        settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"PAY": Setting(provider.cash)}}
+
+    declare(["cash", "card"])
+    assert run("set", "PAY", "cash", "--when", "staff", "card").code == 0
+    declare(["cash"])
+    assert "This removes a rule of PAY: staff: " in run("set", "PAY", "cash", "--for-everybody").out
