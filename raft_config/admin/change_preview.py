@@ -19,7 +19,7 @@ from ..live.setting_state import state_in
 from ..schema import declared, display, label_of, labels_of
 from ..schema.differences import SAME
 from ..schema.wording import isolated
-from ..state_machine import Value, is_off
+from ..state_machine import Value
 from ..writing.consequences import OVERLAP_WARNINGS, Consequence, ConsequenceKind
 from ..writing.differences import Difference
 from ..writing.plan import ChangePlan
@@ -58,7 +58,9 @@ class EffectsInWords:
     ) -> None:
         """`times` holds the start and the end of the change."""
         self.switched_off = {
-            name for name, old, new in differences if is_off(new) and not is_off(old)
+            name
+            for name, old, new in differences
+            if state_in(name, new).is_off and not state_in(name, old).is_off
         }
         self.consequences = with_missed_changes(consequences, self.switched_off)
         self.is_temporary = bool(times[1])

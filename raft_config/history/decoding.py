@@ -5,11 +5,12 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import Any
 
+from ..live.setting_state import state_in
 from ..schema import MASK, Conditional, own, setting_of
 from ..schema.formatting import written_text
 from ..schema.masking import revealing_unknown
 from ..schema.strict_json import UnreadableValue
-from ..state_machine import Record, inner_texts, is_off
+from ..state_machine import Record
 
 
 def decode(name: str, text: str | None) -> Any:
@@ -58,24 +59,19 @@ class Change(Record):
     @property
     def was_set(self) -> bool:
         """Whether a value was stored before the change. If not, the setting had its default."""
-        return _has_value(self.old)
+        return not state_in(self.name, self.old).is_default
 
     @property
     def is_set(self) -> bool:
         """Whether a value was stored after the change; False for a reset."""
-        return _has_value(self.new)
+        return not state_in(self.name, self.new).is_default
 
     @property
     def was_switched_off(self) -> bool:
         """Whether the setting was switched off before the change."""
-        return is_off(self.old)
+        return state_in(self.name, self.old).is_off
 
     @property
     def is_switched_off(self) -> bool:
         """Whether the setting was switched off after the change."""
-        return is_off(self.new)
-
-
-def _has_value(text: str | None) -> bool:
-    value_text, _meanwhile_text = inner_texts(text)
-    return value_text is not None
+        return state_in(self.name, self.new).is_off
