@@ -227,6 +227,7 @@ def test_values_that_do_not_fit_together_are_refused_before_anything_is_proposed
     assert import_export.plan_import(file_of(MAX_ITEMS=("int", 60))).values == {"MAX_ITEMS": 60}
 
 
+@pytest.mark.filterwarnings("ignore:.*heard:DeprecationWarning")
 @pytest.mark.parametrize("argument", ["on_progress", "heard"])
 def test_progress_is_reported_under_both_names_of_the_argument(argument):
     calls = []
