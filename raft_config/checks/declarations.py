@@ -190,7 +190,7 @@ def check_flags_in_code(_config: RaftConfig) -> Iterator[CheckMessage]:
 
     W061: the page that reads it would fail; or it is a choice, which may always count as on.
     I062: its flags were not checked.
-    I064: a template reads it as false or empty.
+    I063: a template reads it as false or empty.
     """
     from . import project_files, project_names, template_names  # noqa: PLC0415 - rarely needed
 
@@ -203,7 +203,7 @@ def check_flags_in_code(_config: RaftConfig) -> Iterator[CheckMessage]:
         for use, problem in problems:
             yield Warning(problem, obj=use.place, id="raft_config.W061")
         for place, problem in template_names.undeclared_in_template(file):
-            yield Info(problem, obj=place, id="raft_config.I064")
+            yield Info(problem, obj=place, id="raft_config.I063")
     for path in files.unreadable:
         text = "This cannot be read, so it was not searched for flags."
         yield Info(text, obj=path, id="raft_config.I062")
