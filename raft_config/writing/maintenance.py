@@ -56,11 +56,11 @@ class StaleNames:
 
     def scheduled_for(self, name: str) -> list[Scheduled]:
         """The scheduled changes from which pruning removes this name, the earliest first."""
-        rows = [
-            row
-            for row in self.state.scheduled.values()
-            if name in self.state.still_wanted(row) and not row.is_request
-        ]
+        rows = []
+        for row in self.state.scheduled.values():
+            is_request = isinstance(read_scheduled(row), ChangeRequest)
+            if name in self.state.still_wanted(row) and not is_request:
+                rows.append(row)
         return sorted(rows, key=lambda row: (row.apply_at, row.schedule_id))
 
 
