@@ -37,7 +37,7 @@ from ..times import moment
 from ..wording import WORDING
 from .details import named_setting
 from .editor import Editor, Target
-from .timeline import rollout_section
+from .rollout_section import rollout_section
 
 PAST_CHANGES: Final = 5
 

@@ -30,7 +30,7 @@ from ..forms.why_and_when import Period
 from ..problems import INVALID, NOT_SAVED_YET, PageProblem, visible_errors
 from ..saving import SavingView
 from .details import SettingDetails, load_details, named_setting
-from .timeline import rollout_section, timeline_steps
+from .rollout_section import rollout_section, timeline_steps
 
 
 def _details(request: HttpRequest) -> SettingDetails:
