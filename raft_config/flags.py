@@ -117,7 +117,7 @@ def remove_from_flag(
 
 
 def _edit_list(flag: str, attribute: str, values: Sequence[Any], **options: Any) -> bool:
-    from .writing.flag_lists import edit_list  # noqa: PLC0415 - most processes only read
+    from .writing.planning.flag_lists import edit_list  # noqa: PLC0415 - most processes only read
 
     return edit_list(declared_name(flag), attribute, values, **options)
 

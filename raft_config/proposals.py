@@ -4,9 +4,14 @@ The other names here, such as `propose` and `submit`, are internal. Use `config.
 `config.read` instead.
 """
 
-from .writing.delivery import catch_up, earlier_answer, read_index, read_latest, submit
+from .writing.planning.schedule_changes import (
+    cancel_schedule,
+    edit_schedule,
+    end_now,
+    keep_for_good,
+)
 from .writing.proposals import propose
-from .writing.schedule_changes import cancel_schedule, edit_schedule, end_now, keep_for_good
+from .writing.sending.delivery import catch_up, earlier_answer, read_index, read_latest, submit
 
 __all__ = ["cancel_schedule", "edit_schedule", "end_now", "keep_for_good"]
 

@@ -33,8 +33,8 @@ from ..health import log_quietly
 from ..live.tracebacks import hides_secrets
 from ..models import Change, Node, ScheduledChange, StoredValue
 from ..schema.masking import revealing_unknown
-from ..writing import gate
-from ..writing.delivery import Write, recording_writes
+from ..writing.admitting import gate
+from ..writing.sending.delivery import Write, recording_writes
 from . import database_failures, problems
 from .carried_input import fits, inline_uploads, is_upload, posted_fields, seal_fields, unseal
 from .change_preview import ASKS_FOR_EFFECT

@@ -20,11 +20,11 @@ from ..schema import declared, display, label_of, labels_of
 from ..schema.differences import SAME
 from ..schema.wording import isolated
 from ..state_machine import Value
-from ..writing.consequences import OVERLAP_WARNINGS, Consequence, ConsequenceKind
-from ..writing.differences import Difference
-from ..writing.plan import ChangePlan
-from ..writing.schedule_changes import Replacement
-from ..writing.trial import Clash, Present
+from ..writing.forecasting.consequences import OVERLAP_WARNINGS, Consequence, ConsequenceKind
+from ..writing.forecasting.differences import Difference
+from ..writing.forecasting.trial import Clash, Present
+from ..writing.planning.plan import ChangePlan
+from ..writing.planning.schedule_changes import Replacement
 from .changes import Step, coming_step
 from .forms.why_and_when import Period
 from .switched_off import with_missed_changes

@@ -39,8 +39,8 @@ from ..schema.files import StoredFile, file_preview
 from ..schema.formatting import written_text
 from ..state_machine import ROLLOUTS, ChangeRequest, Note, Origin, State, Value, is_internal
 from ..state_machine.state import Plan
-from ..writing.gate import WITHOUT_APPROVAL
-from ..writing.undo import can_undo_schedule_change, is_too_late_to_undo
+from ..writing.admitting.gate import WITHOUT_APPROVAL
+from ..writing.planning.undo import can_undo_schedule_change, is_too_late_to_undo
 from .differences import HtmlStyle
 from .rule_lines import RuleLine, compare_rules
 from .times import in_words, moment, with_zone

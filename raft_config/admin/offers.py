@@ -16,11 +16,11 @@ from ..exceptions import InvalidCommandError
 from ..rollouts.changes import TAKE_BACK, plan_action
 from ..schema import label_of
 from ..state_machine import Value
-from ..writing.consequences import Consequence, ConsequenceKind
-from ..writing.overlaps import as_correction
-from ..writing.plan import ChangePlan
-from ..writing.schedule_changes import Replacement, utc_datetime
-from ..writing.trial import Present
+from ..writing.forecasting.consequences import Consequence, ConsequenceKind
+from ..writing.forecasting.trial import Present
+from ..writing.planning.overlaps import as_correction
+from ..writing.planning.plan import ChangePlan
+from ..writing.planning.schedule_changes import Replacement, utc_datetime
 from .change_preview import ChangePreview, without_repetitions, without_replaced
 from .saving import WITHOUT_APPROVAL
 from .wording import WORDING

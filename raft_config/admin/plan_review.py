@@ -23,11 +23,11 @@ from ..history.timeline_text import requested_period_in_words
 from ..live.cache import latest
 from ..schema import label_of
 from ..state_machine import Origin
-from ..writing.delivery import catch_up_to_plan
-from ..writing.outcomes import Outcome
-from ..writing.plan import ChangePlan
-from ..writing.rescheduling import Rescheduling
-from ..writing.schedule_changes import Replacement
+from ..writing.answering.outcomes import Outcome
+from ..writing.planning.plan import ChangePlan
+from ..writing.planning.rescheduling import Rescheduling
+from ..writing.planning.schedule_changes import Replacement
+from ..writing.sending.delivery import catch_up_to_plan
 from .base import PageAdmin
 from .carried_input import seal_fields
 from .change_preview import ChangePreview, EffectsInWords, without_replaced

@@ -23,12 +23,12 @@ from ..exceptions import RaftConfigError, StaleRequestError
 from ..models import Change, ScheduledChange, StoredValue
 from ..schema import label_of, labels_of, setting_of
 from ..state_machine import Origin, is_internal
-from ..writing import gate
-from ..writing.command_builder import Author, username_of
-from ..writing.consequences import ConsequenceKind, Effects, muted_warnings
-from ..writing.outcomes import Outcome, Writable, earlier_outcome, write
-from ..writing.replay import Replay
-from ..writing.undo import can_undo
+from ..writing.admitting import gate
+from ..writing.answering.outcomes import Outcome, Writable, earlier_outcome, write
+from ..writing.answering.replay import Replay
+from ..writing.building.command_builder import Author, username_of
+from ..writing.forecasting.consequences import ConsequenceKind, Effects, muted_warnings
+from ..writing.planning.undo import can_undo
 from .base import PageAdmin
 from .change_preview import EffectsInWords, without_repetitions
 from .csrf import is_confirmation

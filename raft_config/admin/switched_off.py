@@ -13,7 +13,7 @@ from django.utils.translation import ngettext
 
 from ..history.forecast import Span, Timeline
 from ..schema import label_of
-from ..writing.consequences import Consequence, ConsequenceKind
+from ..writing.forecasting.consequences import Consequence, ConsequenceKind
 from .times import period_in_words
 from .wording import BRIEF, MAX_NAMED
 

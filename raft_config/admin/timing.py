@@ -12,7 +12,7 @@ from ..history.forecast import Span, Timeline
 from ..history.timeline_text import requested_period_in_words
 from ..live.setting_state import SettingState
 from ..schema import labels_of
-from ..writing.consequences import Consequence, ConsequenceKind
+from ..writing.forecasting.consequences import Consequence, ConsequenceKind
 from .times import period_in_words
 from .wording import BRIEF, MAX_NAMED
 

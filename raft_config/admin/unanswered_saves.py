@@ -31,7 +31,8 @@ from ..exceptions import (
     UnavailableError,
 )
 from ..schema import labels_of
-from ..writing import delivery, gate
+from ..writing.admitting import gate
+from ..writing.sending import delivery
 
 SESSION_KEY: Final = "raft_config_unanswered"
 UNANSWERED: Final = "_unanswered"

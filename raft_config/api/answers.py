@@ -17,7 +17,7 @@ from ..rollouts.guard import GuardOutcome
 from ..rollouts.progress import STATES
 from ..schema import Conditional, Setting, for_everybody
 from ..schema.formatting import json_value, written_text
-from ..writing.consequences import ConsequenceKind
+from ..writing.forecasting.consequences import ConsequenceKind
 from .fields import Instant, Serializer
 from .inputs import CaseSerializer, StepSerializer
 

@@ -37,7 +37,7 @@ from ..schema import declared
 from ..schema.masking import revealing_unknown
 from ..storage import exempt_from_atomic_requests
 from ..storage.write_faults import is_fault_of_database
-from ..writing import delivery
+from ..writing.sending import delivery
 from . import etags, problems
 from .fields import StrictSerializer
 from .parsing import StrictJSONParser

@@ -12,11 +12,11 @@ from rest_framework.response import Response
 from .. import history, permissions
 from ..history.paging import newest_page
 from ..live.cache import latest
-from ..writing.differences import Difference
-from ..writing.plan import ChangePlan
-from ..writing.reverts import plan_restore
-from ..writing.schedule_changes import Cancellation
-from ..writing.undo import plan_undo
+from ..writing.forecasting.differences import Difference
+from ..writing.planning.plan import ChangePlan
+from ..writing.planning.reverts import plan_restore
+from ..writing.planning.schedule_changes import Cancellation
+from ..writing.planning.undo import plan_undo
 from . import answers, inputs
 from .base import SettingsView
 from .openapi import conditional_read, operation

@@ -35,7 +35,7 @@ from ..live.cache import latest
 from ..process.refresher import refresher_of
 from ..state_machine import Record
 from ..storage.local.version_file import TOKEN
-from ..writing import delivery
+from ..writing.sending import delivery
 from .base import SettingsView
 from .problems import RETRY_AFTER_SECONDS, Problem
 

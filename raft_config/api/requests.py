@@ -11,8 +11,8 @@ from rest_framework.response import Response
 from ..approvals import requests
 from ..live.cache import latest
 from ..state_machine import CancelSchedule, ChangeRequest, Command, RequestStatus
-from ..writing.outcomes import write
-from ..writing.trial import Present
+from ..writing.answering.outcomes import write
+from ..writing.forecasting.trial import Present
 from . import answers, inputs
 from .base import SettingsView, uncached
 from .openapi import conditional_read, operation

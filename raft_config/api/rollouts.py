@@ -8,7 +8,7 @@ from rest_framework.response import Response
 
 from ..rollouts import changes
 from ..rollouts.progress import status
-from ..writing.delivery import read_latest
+from ..writing.sending.delivery import read_latest
 from . import answers, inputs
 from .openapi import operation
 from .writes import WritingView, clean_values

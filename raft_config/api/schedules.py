@@ -15,8 +15,14 @@ from .. import history
 from ..history import states
 from ..history.timeline_text import timeline_data, timeline_in_words
 from ..live.cache import latest
-from ..writing.plan import ChangePlan
-from ..writing.schedule_changes import Cancellation, plan_cancel, plan_edit, plan_end, plan_keep
+from ..writing.planning.plan import ChangePlan
+from ..writing.planning.schedule_changes import (
+    Cancellation,
+    plan_cancel,
+    plan_edit,
+    plan_end,
+    plan_keep,
+)
 from . import answers, inputs, problems, writes
 from .base import SettingsView, uncached
 from .openapi import conditional_read, operation

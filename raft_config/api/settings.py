@@ -22,7 +22,7 @@ from ..schema import declared
 from ..schema.fields import choice_keys
 from ..schema.formatting import json_value
 from ..state_machine import Record
-from ..writing.plan import ChangePlan, plan_switch
+from ..writing.planning.plan import ChangePlan, plan_switch
 from . import answers, etags, inputs, writes
 from .base import SettingsView, uncached
 from .openapi import conditional_read, operation

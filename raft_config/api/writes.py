@@ -33,14 +33,14 @@ from ..live.cache import latest
 from ..schema import MASK, Conditional, declared
 from ..schema.text import is_doubtful_duration
 from ..state_machine import Origin
-from ..writing import gate
-from ..writing.command_builder import Author
-from ..writing.consequences import Consequence
-from ..writing.delivery import catch_up_to_plan, recording_writes
-from ..writing.dry_runs import catch_up_or_warn
-from ..writing.outcomes import Outcome, write
-from ..writing.plan import ChangePlan
-from ..writing.schedule_changes import Cancellation
+from ..writing.admitting import gate
+from ..writing.answering.outcomes import Outcome, write
+from ..writing.building.command_builder import Author
+from ..writing.forecasting.consequences import Consequence
+from ..writing.forecasting.dry_runs import catch_up_or_warn
+from ..writing.planning.plan import ChangePlan
+from ..writing.planning.schedule_changes import Cancellation
+from ..writing.sending.delivery import catch_up_to_plan, recording_writes
 from . import answers, etags, inputs, problems
 from .base import SettingsView, uncached
 from .fields import StrictSerializer

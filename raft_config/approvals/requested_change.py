@@ -16,12 +16,17 @@ from ..live.tracebacks import hides_secrets
 from ..node.node import get_node
 from ..schema import SchemaError
 from ..state_machine import CancelSchedule, ChangeRequest
-from ..writing.command_builder import changeable_setting, encoded, period
-from ..writing.encryption_keys import require_known_keys
-from ..writing.plan import ChangePlan, Encoded
-from ..writing.schedule_changes import Cancellation, Replacement, plan_from_texts, utc_datetime
-from ..writing.trial import Present
-from ..writing.unknown_parts import value_to_set_again
+from ..writing.building.command_builder import changeable_setting, encoded, period
+from ..writing.building.unknown_parts import value_to_set_again
+from ..writing.forecasting.trial import Present
+from ..writing.planning.plan import ChangePlan, Encoded
+from ..writing.planning.schedule_changes import (
+    Cancellation,
+    Replacement,
+    plan_from_texts,
+    utc_datetime,
+)
+from ..writing.sending.encryption_keys import require_known_keys
 
 
 @dataclass(frozen=True)

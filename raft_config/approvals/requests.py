@@ -1,7 +1,8 @@
 """Reads requests for approval, decides who may answer them, and closes them.
 
-`writing.gate` files a request, `state_machine.requests` stores it, and `writing.authors` identifies
-its author. Permissions are checked on the node where the user answers the request.
+`writing.admitting.gate` files a request, `state_machine.requests` stores it, and
+`writing.admitting.authors` identifies its author. Permissions are checked on the node where the
+user answers the request.
 """
 
 from __future__ import annotations
@@ -34,16 +35,21 @@ from ..state_machine import (
     CloseRequest,
     RequestStatus,
 )
-from ..writing import delivery
-from ..writing.authors import is_author
-from ..writing.command_builder import Author, expectations, move_needed, username_of
-from ..writing.consequences import Consequence, Effects, cancellation_in_words, muted_warnings
-from ..writing.from_python import AnswerOptions, write_from_python
-from ..writing.gate import needing_approval, require_account
-from ..writing.outcomes import Writable
-from ..writing.stale_requests import outdated_among
-from ..writing.stored_change import StoredChange
-from ..writing.trial import Present
+from ..writing.admitting.authors import is_author
+from ..writing.admitting.gate import needing_approval, require_account
+from ..writing.admitting.stale_requests import outdated_among
+from ..writing.answering.from_python import AnswerOptions, write_from_python
+from ..writing.answering.outcomes import Writable
+from ..writing.answering.stored_change import StoredChange
+from ..writing.building.command_builder import Author, expectations, move_needed, username_of
+from ..writing.forecasting.consequences import (
+    Consequence,
+    Effects,
+    cancellation_in_words,
+    muted_warnings,
+)
+from ..writing.forecasting.trial import Present
+from ..writing.sending import delivery
 from .requested_change import plan_request
 
 if TYPE_CHECKING:

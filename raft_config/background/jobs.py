@@ -95,7 +95,7 @@ class UnusedFiles:
         try:
             with own_connections(alias):
                 if FileContent.objects.using(alias).exists():
-                    from ..writing import delivery, files  # noqa: PLC0415 - only with files
+                    from ..writing.sending import delivery, files  # noqa: PLC0415 - only with files
 
                     files.drop_unused(delivery.submit)
         except Exception as error:  # noqa: BLE001 - it is tried again

@@ -38,8 +38,8 @@ from ..state_machine import ROLLOUTS, Command, Origin
 from ..storage.buckets import Tally
 from ..storage.state_machine import DatabaseMachine
 from ..storage.tallies import COUNTS, GUARD, Hold, Point, Progress, Tallies
-from ..writing import delivery
-from ..writing.command_builder import Author, build_note
+from ..writing.building.command_builder import Author, build_note
+from ..writing.sending import delivery
 
 logger = logging.getLogger("raft_config")
 

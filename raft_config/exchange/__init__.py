@@ -10,7 +10,7 @@ line number, and if any value is invalid, nothing is imported.
 from typing import TYPE_CHECKING
 
 from .._deprecation import renamed
-from ..writing.plan import ChangePlan
+from ..writing.planning.plan import ChangePlan
 from .import_export import export, from_text, plan_import, read_settings, to_text
 
 if TYPE_CHECKING:

@@ -42,10 +42,10 @@ from ..schema.resolution import declared_salt
 from ..schema.strict_json import salt_in, sorted_keys, without_rollout
 from ..storage import stored_settings
 from ..storage.rebuild import ProgressListener, ignore_progress
-from ..writing.command_builder import check_together
-from ..writing.dry_runs import catch_up_or_warn
-from ..writing.files import with_contents
-from ..writing.plan import ChangePlan
+from ..writing.building.command_builder import check_together
+from ..writing.forecasting.dry_runs import catch_up_or_warn
+from ..writing.planning.plan import ChangePlan
+from ..writing.sending.files import with_contents
 from .file_formats import decode_text, from_text, read_settings
 from .omissions import Omission, find_omissions, is_unreadable
 from .settings_file import EXPORT_FORMAT, SWITCHED_OFF, GivenValue, SettingsFile, settings_in

@@ -46,7 +46,7 @@ from ..state_machine import (
     RequestStatus,
 )
 from ..storage.rows import iter_records
-from ..writing.consequences import Consequence, ConsequenceKind
+from ..writing.forecasting.consequences import Consequence, ConsequenceKind
 from .wording import changed_value, coming_value
 
 PAGE: Final = 20

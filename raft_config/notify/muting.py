@@ -26,7 +26,7 @@ from ..conf import site
 from ..node.node import Node
 from ..state_machine import BOOKMARKS, MUTED, MUTED_UNLESS_MOVED, Bookmark, Value
 from ..storage.database_identity import MOVED, database_location, set_home, stored_home
-from ..writing.delivery import send
+from ..writing.sending.delivery import send
 
 SITES: Final = f"{BOOKMARKS}*sites"
 """The record that lists the sites. A target's name cannot contain a star, so they cannot clash."""

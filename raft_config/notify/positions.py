@@ -12,7 +12,7 @@ from ..conf.notify_target import Target
 from ..exceptions import ConflictError, RaftConfigError
 from ..node.node import Node
 from ..state_machine import BOOKMARKS, REWRITE_VERSION, Bookmark
-from ..writing.delivery import send
+from ..writing.sending.delivery import send
 from .muting import is_muted, is_site_new, remember_site
 
 

@@ -7,7 +7,7 @@ the index of its entry, and raises as `config.set`.
 
 A roll-out is stored with its setting's value, beside the conditions (`live.rollout`). So it follows
 the setting through a rename, a snapshot, a backup and a move to etcd. Any other change of the
-setting ends it, except for an edit of its other rules (`writing.rollout_rules`).
+setting ends it, except for an edit of its other rules (`writing.planning.rollout_rules`).
 
 Each step, pause and take-back is an ordinary change that succeeds only if the setting still has
 the index of the previous one (`changes`). So if several nodes or people try at once, only one

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ..writing.command_builder import known_setting
+from ..writing.building.command_builder import known_setting
 from . import changes, progress
 from .progress import RolloutStatus
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
 
-    from ..writing.from_python import RolloutOptions
+    from ..writing.answering.from_python import RolloutOptions
 
 
 def status(name: str) -> RolloutStatus | None:

@@ -22,18 +22,19 @@ from ..schema.conditions.conditional import parse_condition
 from ..schema.strict_json import with_fields, with_salt
 from ..schema.text import parse_duration
 from ..state_machine import Answer, Command, Origin, StrEnum, has_conditions
-from ..writing import delivery, gate
-from ..writing.command_builder import (
+from ..writing.admitting import gate
+from ..writing.answering.from_python import Options, PlanOptions, write_from_python
+from ..writing.answering.stored_change import StoredChange
+from ..writing.building.command_builder import (
     Author,
     encoded,
     known_setting,
 )
-from ..writing.from_python import Options, PlanOptions, write_from_python
-from ..writing.plan import ChangePlan, Encoded, propose_plan
-from ..writing.rollout_rules import check_steps
-from ..writing.rule_warnings import who_keeps_new_value
-from ..writing.stored_change import StoredChange
-from ..writing.unknown_parts import require_known_rules, unreadable_rules_error
+from ..writing.building.unknown_parts import require_known_rules, unreadable_rules_error
+from ..writing.forecasting.rule_warnings import who_keeps_new_value
+from ..writing.planning.plan import ChangePlan, Encoded, propose_plan
+from ..writing.planning.rollout_rules import check_steps
+from ..writing.sending import delivery
 from .guard import GuardOutcome
 from .progress import INTERRUPTED, OFF, RolloutStatus, status
 

@@ -15,7 +15,7 @@ from typing import Final
 
 from ..node.node import get_node
 from ..state_machine import BOOKMARKS, Bookmark, Record, Value
-from ..writing import delivery
+from ..writing.sending import delivery
 
 TAKE_BACK_SECONDS: Final = 7 * 24 * 3600
 """How long a setting is shown as "taken back", unless it is dismissed or changed again."""

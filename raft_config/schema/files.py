@@ -4,7 +4,7 @@
     what people give                       Python                              the log
 
 The log, the values in memory and the history hold only a reference to a file. Its content is
-replicated once, before the value (see `writing.files`), however many settings use it.
+replicated once, before the value (see `writing.sending.files`), however many settings use it.
 
 As a string, a file is a data URL (RFC 2397) that includes the file name. So it works wherever a
 string is accepted: on the command line, in the API, in a form's hidden field and in an export.

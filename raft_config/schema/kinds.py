@@ -176,7 +176,7 @@ _TEXT: Final = {"text": require_text}
 _FILE: Final = Kind(
     stored="file",
     reads={"file": load_file},
-    dump=lambda file: sorted_keys(asdict(file)),  # `writing.files` relies on this key order
+    dump=lambda file: sorted_keys(asdict(file)),  # `writing.sending.files` relies on this key order
     accepts=FILES,
     field=_plain(FileField),
 )

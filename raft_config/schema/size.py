@@ -1,7 +1,7 @@
 """Rejects a value that is far too large or too deeply nested, before anything processes it.
 
-The exact size is known only once the value is encoded (`writing.large_changes`), and the exact
-depth is checked by `require_json`. What is refused here would be refused there too.
+The exact size is known only once the value is encoded (`writing.sending.large_changes`), and the
+exact depth is checked by `require_json`. What is refused here would be refused there too.
 """
 
 from __future__ import annotations

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
     from ..live.explanation import Explanation
     from ..live.meta import Meta
-    from .from_python import Options, ResetOptions, SetOptions
+    from .answering.from_python import Options, ResetOptions, SetOptions
 
 CONSISTENCIES: Final = ("local", "linearizable")
 
@@ -175,7 +175,7 @@ class DeclaredConfig(Reader):
         if self.is_overlaid(name) or name not in self:  # `self[name]` raises KeyError
             return self[name]
         if consistency == "linearizable":
-            index = max(index or 0, _module(".delivery").read_index(timeout_seconds))
+            index = max(index or 0, _module(".sending.delivery").read_index(timeout_seconds))
         if index is None:
             return self[name]
         wait_until_applied(index, timeout_seconds, begun_at=begun_at)
@@ -326,7 +326,7 @@ def wait_until_applied(
 
 @cache
 def _module(name: str) -> ModuleType:
-    """Import a sibling module on first use, so that a process that only reads never loads it."""
+    """Import a module on first use, so that a process that only reads never loads it."""
     return import_module(name, __package__)
 
 

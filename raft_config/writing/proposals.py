@@ -10,10 +10,10 @@ from ..exceptions import ConflictError
 from ..live.tracebacks import hides_secrets
 from ..schema.strict_json import plain_value
 from ..state_machine import Answer, Origin
-from .command_builder import Author
-from .delivery import earlier_answer, read_latest
-from .from_python import PlanOptions, write_from_python
-from .plan import ChangePlan, plan_switch, propose_plan
+from .answering.from_python import PlanOptions, write_from_python
+from .building.command_builder import Author
+from .planning.plan import ChangePlan, plan_switch, propose_plan
+from .sending.delivery import earlier_answer, read_latest
 
 
 @hides_secrets

@@ -12,7 +12,7 @@ from ..state_machine import MachineCommand
 from ..storage.machines.callbacks import wait_for_callbacks
 from ..storage.machines.registry import Machine, machine_named, names_of_machines
 from .config_object import CONSISTENCIES
-from .delivery import catch_up, submit
+from .sending.delivery import catch_up, submit
 
 
 def replicate(

@@ -9,14 +9,14 @@ from dataclasses import replace
 from ..exceptions import ConflictError
 from ..live.tracebacks import hides_secrets
 from ..node.node import get_node
-from .command_builder import Author, changeable_setting
-from .delivery import catch_up_to_plan, refuse_within_atomic
-from .from_python import Options, write_from_python
-from .outcomes import Writable
-from .plan import ChangePlan
-from .reverts import plan_restore
-from .schedule_changes import Cancellation
-from .undo import plan_undo
+from .answering.from_python import Options, write_from_python
+from .answering.outcomes import Writable
+from .building.command_builder import Author, changeable_setting
+from .planning.plan import ChangePlan
+from .planning.reverts import plan_restore
+from .planning.schedule_changes import Cancellation
+from .planning.undo import plan_undo
+from .sending.delivery import catch_up_to_plan, refuse_within_atomic
 
 logger = logging.getLogger("raft_config")
 

@@ -14,7 +14,7 @@ from django.utils import timezone
 from raft_config.permissions import create_group_permissions
 from raft_config.schema import Setting
 from raft_config.writing import proposals
-from raft_config.writing.plan import ChangePlan
+from raft_config.writing.planning.plan import ChangePlan
 
 from ..support.html_forms import read_form
 

@@ -14,7 +14,8 @@ from django.utils.functional import Promise
 from raft_config import config, history
 from raft_config.models import AnsweredRequest, LogEntry, Member, Snapshot
 from raft_config.state_machine import Command, Rewrite, encode_command
-from raft_config.writing import delivery, proposals
+from raft_config.writing import proposals
+from raft_config.writing.sending import delivery
 
 from .conftest import DIFF, EDIT, HISTORY, LIST, SCHEDULES, changed, markup_of, text_of
 

@@ -11,7 +11,7 @@ from django.utils import timezone
 from raft_config import config, history
 from raft_config.exceptions import UnavailableError
 from raft_config.schema import Setting
-from raft_config.writing import delivery
+from raft_config.writing.sending import delivery
 
 from ..writing.test_files import GIF, PNG
 from .conftest import EDIT, HISTORY, LIST, SCHEDULES, moment, text_of

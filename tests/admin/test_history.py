@@ -23,7 +23,8 @@ from raft_config.models import Change
 from raft_config.proposals import cancel_schedule
 from raft_config.schema import Setting
 from raft_config.state_machine import FireSchedule
-from raft_config.writing import delivery, proposals
+from raft_config.writing import proposals
+from raft_config.writing.sending import delivery
 
 from ..support.html_forms import read_form
 from ..support.single_node import shorten_history

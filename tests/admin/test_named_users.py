@@ -8,7 +8,7 @@ from raft_config import Conditional, Setting, config
 from raft_config.history.states import current_state
 from raft_config.schema import brief
 from raft_config.schema.conditions.named_users import overridden_rules
-from raft_config.writing.plan import ChangePlan
+from raft_config.writing.planning.plan import ChangePlan
 
 from .conftest import LIMIT
 from .test_visitors import typed

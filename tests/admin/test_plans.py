@@ -21,8 +21,8 @@ from raft_config.history import records
 from raft_config.node.node import get_node
 from raft_config.proposals import cancel_schedule, edit_schedule
 from raft_config.writing import proposals
-from raft_config.writing.plan import ChangePlan
-from raft_config.writing.reverts import plan_restore, plan_revert
+from raft_config.writing.planning.plan import ChangePlan
+from raft_config.writing.planning.reverts import plan_restore, plan_revert
 
 from ..support.html_forms import read_form
 from .conftest import HISTORY, LIMIT, LIST, SCHEDULES, changed, markup_of, text_of

@@ -20,11 +20,11 @@ from raft_config.admin.wording import WORDING
 from raft_config.exceptions import AwaitingApprovalError
 from raft_config.history.states import current_state
 from raft_config.schema import declared
-from raft_config.writing.consequences import Consequence, ConsequenceKind
-from raft_config.writing.overlaps import nested
-from raft_config.writing.plan import ChangePlan
-from raft_config.writing.schedule_changes import plan_edit
-from raft_config.writing.trial import Present
+from raft_config.writing.forecasting.consequences import Consequence, ConsequenceKind
+from raft_config.writing.forecasting.trial import Present
+from raft_config.writing.planning.overlaps import nested
+from raft_config.writing.planning.plan import ChangePlan
+from raft_config.writing.planning.schedule_changes import plan_edit
 
 MONDAY = dt.datetime(2030, 1, 7, tzinfo=dt.timezone.utc)
 

@@ -8,7 +8,7 @@ from raft_config import Conditional, config
 from raft_config.admin.changes import coming_step
 from raft_config.exceptions import AwaitingApprovalError
 from raft_config.schema import Setting
-from raft_config.writing.differences import Difference
+from raft_config.writing.forecasting.differences import Difference
 
 from ..transcripts.pages import read_page
 from .conftest import LIMIT, LIST, changed

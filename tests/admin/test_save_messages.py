@@ -13,7 +13,7 @@ from raft_config import Conditional, config, history, rollouts
 from raft_config.admin.wording import WORDING
 from raft_config.history.timeline_text import timeline_in_words
 from raft_config.schema import Setting
-from raft_config.writing.plan import plan_switch
+from raft_config.writing.planning.plan import plan_switch
 
 from .conftest import EDIT, LIST, SCHEDULES, SETTINGS, changed, markup_of
 from .test_switch import OFF, button_form

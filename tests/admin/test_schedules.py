@@ -15,7 +15,8 @@ from raft_config.models import ScheduledChange
 from raft_config.node.node import get_node
 from raft_config.proposals import cancel_schedule
 from raft_config.storage.journal_tables import Measurements
-from raft_config.writing import delivery, proposals
+from raft_config.writing import proposals
+from raft_config.writing.sending import delivery
 
 from ..support.html_forms import read_form
 from .conftest import LIMIT, LIST, SCHEDULES, SETTINGS, moment, text_of

@@ -7,7 +7,7 @@ from django.core.files.uploadedfile import SimpleUploadedFile
 
 from raft_config import Setting, config
 from raft_config.exchange.import_export import export, plan_import
-from raft_config.writing.plan import ChangePlan
+from raft_config.writing.planning.plan import ChangePlan
 
 from ..api.conftest import Api
 from ..cli.conftest import run

@@ -9,8 +9,9 @@ from django.utils import timezone
 
 from raft_config import config, history, rollouts
 from raft_config.state_machine import ROLLOUTS, FireSchedule
-from raft_config.writing import delivery, proposals
-from raft_config.writing.plan import ChangePlan
+from raft_config.writing import proposals
+from raft_config.writing.planning.plan import ChangePlan
+from raft_config.writing.sending import delivery
 
 from .conftest import HISTORY, LIMIT, LIST, SCHEDULES, markup_of, moment, text_of
 

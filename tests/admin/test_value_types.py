@@ -22,7 +22,7 @@ from raft_config import config, exchange, history
 from raft_config.schema import Conditional, SchemaError, Setting, declared, display, problems, stubs
 from raft_config.signals import config_changed
 from raft_config.state_machine import load_snapshot
-from raft_config.writing.reverts import plan_revert
+from raft_config.writing.planning.reverts import plan_revert
 
 from .conftest import EDIT, HISTORY
 

@@ -30,7 +30,7 @@ from raft_config.exceptions import (
     UnsupportedCommandError,
 )
 from raft_config.live import config
-from raft_config.writing.plan import ChangePlan
+from raft_config.writing.planning.plan import ChangePlan
 
 from .conftest import SECRET, problem
 

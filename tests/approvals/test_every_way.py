@@ -167,8 +167,8 @@ OTHERS = {
 }
 
 BEHIND_THE_GATE = {
-    "writing/delivery.py": "the gate itself, and the parts of a change that has passed it",
-    "writing/leader_client.py": "what `send` calls",
+    "writing/sending/delivery.py": "the gate itself, and the parts of a change that has passed it",
+    "writing/sending/leader_client.py": "what `send` calls",
     "approvals/requests.py": "the answer to a request",
     "notify/positions.py": "how far the notifications were sent",
     "notify/muting.py": "where the notifications are at home",

@@ -16,7 +16,8 @@ from raft_config import approvals, config, history, rollouts
 from raft_config.exceptions import OutcomeUnknownError
 from raft_config.node.node import get_node
 from raft_config.schema import Setting
-from raft_config.writing import delivery, gate
+from raft_config.writing.admitting import gate
+from raft_config.writing.sending import delivery
 
 from ..admin.conftest import EDIT, HISTORY, LIST, Browser, markup_of, text_of
 from ..api.conftest import Api

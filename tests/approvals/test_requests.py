@@ -29,8 +29,9 @@ from raft_config.models import Change, LogEntry, ScheduledChange
 from raft_config.node.node import get_node
 from raft_config.schema import Setting
 from raft_config.testing import override_config
-from raft_config.writing import delivery, files, gate
-from raft_config.writing.authors import is_author
+from raft_config.writing.admitting import gate
+from raft_config.writing.admitting.authors import is_author
+from raft_config.writing.sending import delivery, files
 
 from ..cli.conftest import run
 from ..support import peers

@@ -15,7 +15,8 @@ from django.test import Client
 from raft_config import config
 from raft_config.models import ScheduledChange
 from raft_config.state_machine import Command
-from raft_config.writing import delivery, proposals
+from raft_config.writing import proposals
+from raft_config.writing.sending import delivery
 
 from .conftest import WORD, addresses, tables
 

@@ -12,7 +12,7 @@ from raft_config import config, history
 from raft_config.models import Member
 from raft_config.node.journal import Journal
 from raft_config.state_machine import Command, Note
-from raft_config.writing import delivery
+from raft_config.writing.sending import delivery
 
 from .conftest import addresses
 

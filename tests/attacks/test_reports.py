@@ -10,7 +10,8 @@ import pytest
 from django.core import mail
 from django.utils.log import AdminEmailHandler
 
-from raft_config.writing import command_builder, delivery
+from raft_config.writing.building import command_builder
+from raft_config.writing.sending import delivery
 
 from ..support.html_forms import read_form
 from .conftest import WORD

@@ -19,7 +19,7 @@ from raft_config.exceptions import UnavailableError, UnsupportedCommandError
 from raft_config.rollouts import progress
 from raft_config.schema import Setting
 from raft_config.storage.buckets import Tally
-from raft_config.writing import delivery
+from raft_config.writing.sending import delivery
 
 from ..support import peers as fakes
 from ..support.peers import elect

@@ -14,7 +14,7 @@ from raft_config.background.driver import drive
 from raft_config.background.timed_work import TimedWork
 from raft_config.models import Change, FileContent, PlanRecord, ScheduledChange, StoredValue
 from raft_config.node.node import get_node
-from raft_config.writing import delivery, files
+from raft_config.writing.sending import delivery, files
 
 from ..support.peers import eventually
 

@@ -11,8 +11,8 @@ from django.utils import timezone
 
 from raft_config import config, history
 from raft_config.schema import Setting
-from raft_config.writing.command_builder import Author
-from raft_config.writing.plan import ChangePlan
+from raft_config.writing.building.command_builder import Author
+from raft_config.writing.planning.plan import ChangePlan
 
 from .conftest import SETTINGS, run
 

@@ -26,7 +26,7 @@ from raft_config.state_machine import (
     encode_command,
     load_snapshot,
 )
-from raft_config.writing.large_changes import split_rewrite
+from raft_config.writing.sending.large_changes import split_rewrite
 
 from .conftest import run
 

@@ -22,7 +22,7 @@ from raft_config.exceptions import (
 )
 from raft_config.management.cli.diffs import value_text
 from raft_config.schema import Setting
-from raft_config.writing.plan import ChangePlan
+from raft_config.writing.planning.plan import ChangePlan
 
 from .conftest import SETTINGS, run
 

@@ -18,7 +18,7 @@ from raft_config.node import copies
 from raft_config.node.copies import QUERY_AGAIN_SECONDS, Standing
 from raft_config.state_machine import MUTED, Command
 from raft_config.storage import database_identity
-from raft_config.writing.delivery import read_index, submit
+from raft_config.writing.sending.delivery import read_index, submit
 
 from ..cli.conftest import run
 from ..support.peers import URLS, adopt, append, eventually, from_peer, make_node, put

@@ -14,7 +14,7 @@ from raft_config.cluster.report.finding_types import Level
 from raft_config.core.events import Drain
 from raft_config.exceptions import MembershipError
 from raft_config.state_machine import decode_command
-from raft_config.writing.leader_client import Attempts
+from raft_config.writing.sending.leader_client import Attempts
 
 from ..support.peers import URLS, put
 from .sites import IN_CLUSTER, OTHER, REAL, follow_first_advice, operate

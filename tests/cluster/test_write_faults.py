@@ -20,7 +20,7 @@ from raft_config.node.node import get_node
 from raft_config.state_machine import Command
 from raft_config.storage.queries import vendor_of
 from raft_config.storage.write_faults import WriteFault, classify_fault
-from raft_config.writing.delivery import read_index, submit
+from raft_config.writing.sending.delivery import read_index, submit
 
 from ..cli.conftest import run
 from ..storage.helpers import IS_POSTGRESQL, IS_SQLITE

@@ -10,7 +10,7 @@ from copy import deepcopy
 from typing import NamedTuple
 
 from raft_config import Conditional
-from raft_config.writing.consequences import OVERLAP_WARNINGS
+from raft_config.writing.forecasting.consequences import OVERLAP_WARNINGS
 
 from .comparison import seconds
 from .model import is_rule_edit

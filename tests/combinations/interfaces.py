@@ -414,7 +414,7 @@ def undo_last(interface):
     """Undo the last entry. Return False instead if that is refused, or warns of a difference."""
     index = config.meta.index
     try:
-        plan = import_module("raft_config.writing.undo").plan_undo(index)
+        plan = import_module("raft_config.writing.planning.undo").plan_undo(index)
     except exceptions.InvalidCommandError:
         return False
     if plan.is_empty or any(one.kind == "not_restored" for one in plan.effects().consequences):

@@ -20,7 +20,7 @@ from raft_config.history.states import current_states
 from raft_config.live.cache import latest
 from raft_config.node.node import get_node
 from raft_config.rollouts.changes import plan_action
-from raft_config.writing import plan, schedule_changes
+from raft_config.writing.planning import plan, schedule_changes
 
 from ..support.rollouts import Supervisor
 from . import interfaces

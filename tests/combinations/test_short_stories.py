@@ -143,7 +143,9 @@ def test_what_the_admin_offers_after_each_action_works(tmp_path, state):
 @pytest.mark.slow
 @pytest.mark.parametrize("is_offered", [False, True])
 def test_an_undo_that_loses_a_plan_is_caught_if_it_is_offered(tmp_path, monkeypatch, is_offered):
-    monkeypatch.setattr("raft_config.writing.undo._with_removed_changes", lambda plan, _: plan)
+    monkeypatch.setattr(
+        "raft_config.writing.planning.undo._with_removed_changes", lambda plan, _: plan
+    )
     if is_offered:
         monkeypatch.setattr("raft_config.admin.saving.can_undo", lambda *_: True)
     stories = follow_offers(tmp_path, ["scheduled"], {"start": MORE_ACTIONS["start early"]})
@@ -175,10 +177,10 @@ def test_keeping_or_cancelling_any_plan_is_undone_without_a_warning(tmp_path, ar
 @pytest.mark.slow
 def test_an_undo_that_silently_loses_an_end_is_caught(tmp_path, monkeypatch):
     monkeypatch.setattr(
-        "raft_config.writing.earlier_state.StateBeforeEntry.pending_ends", lambda *_: []
+        "raft_config.writing.forecasting.earlier_state.StateBeforeEntry.pending_ends", lambda *_: []
     )
     monkeypatch.setattr(
-        "raft_config.writing.earlier_state.StateBeforeEntry.timelines", lambda *_: {}
+        "raft_config.writing.forecasting.earlier_state.StateBeforeEntry.timelines", lambda *_: {}
     )
     with closing(LocalNode(tmp_path)) as node:
         stories = ShortStories(node, "limit", ["python"])
@@ -238,11 +240,11 @@ PLANTED = {
         ("scheduled", "renamed", "schedule"),
     ),
     "no warning says that a value is cut short": (
-        ("raft_config.writing.trial.Trial.clashes", lambda *_: ()),
+        ("raft_config.writing.forecasting.trial.Trial.clashes", lambda *_: ()),
         ("scheduled with an end", "renamed", "schedule"),
     ),
     "no warning says that an end is dropped": (
-        ("raft_config.writing.change_effects._Change.dropped_end", lambda *_: ()),
+        ("raft_config.writing.forecasting.change_effects._Change.dropped_end", lambda *_: ()),
         ("temporary", "scheduled", "set"),
     ),
 }

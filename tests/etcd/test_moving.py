@@ -21,7 +21,7 @@ from raft_config.models import FileContent
 from raft_config.node.node import get_node
 from raft_config.schema import Setting
 from raft_config.state_machine import SEAL, Command, digest_of, dump_snapshot, load_snapshot
-from raft_config.writing.delivery import submit
+from raft_config.writing.sending.delivery import submit
 from tests.support.peers import put
 from tests.writing.test_replicate import PATH
 

@@ -22,7 +22,7 @@ from raft_config.node.etcd.log import EtcdLog
 from raft_config.node.node import get_node
 from raft_config.storage.spool import Spool
 from raft_config.tasks import leader_only
-from raft_config.writing import delivery
+from raft_config.writing.sending import delivery
 from tests.support.peers import eventually, put
 
 from .conftest import settings_for

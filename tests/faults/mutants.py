@@ -23,7 +23,7 @@ from raft_config.storage import node_row, vendors
 from raft_config.storage.database import DatabaseStorage
 from raft_config.storage.local import version_file
 from raft_config.transport.auth import Signer
-from raft_config.writing import delivery
+from raft_config.writing.sending import delivery
 from tests.simulation.planted import Bug, planted
 
 

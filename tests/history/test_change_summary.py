@@ -12,7 +12,7 @@ from raft_config.notify.messages import Message
 from raft_config.schema.masking import revealing_unknown
 from raft_config.state_machine import Note
 from raft_config.state_machine.switching import off_text
-from raft_config.writing.command_builder import encoded
+from raft_config.writing.building.command_builder import encoded
 from tests.cli.conftest import run
 
 WHOLESALE, TESTERS = "group is Wholesale", "group is Beta testers"

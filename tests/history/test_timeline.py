@@ -22,8 +22,8 @@ from raft_config.history.timeline_text import Wording, changes_in_words, timelin
 from raft_config.node.node import get_node
 from raft_config.schema import Setting
 from raft_config.state_machine import Command, Note
-from raft_config.writing.plan import ChangePlan
-from raft_config.writing.schedule_changes import plan_edit, plan_end
+from raft_config.writing.planning.plan import ChangePlan
+from raft_config.writing.planning.schedule_changes import plan_edit, plan_end
 from tests.cli.conftest import run
 
 START = timezone.now().replace(microsecond=0) + timedelta(days=1)

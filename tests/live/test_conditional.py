@@ -31,9 +31,9 @@ from raft_config.schema import Setting, display_text
 from raft_config.signals import config_changed
 from raft_config.storage.local.version_file import version_file_of
 from raft_config.testing import override_config
-from raft_config.writing import delivery
-from raft_config.writing.command_builder import encoded
-from raft_config.writing.reverts import plan_revert
+from raft_config.writing.building.command_builder import encoded
+from raft_config.writing.planning.reverts import plan_revert
+from raft_config.writing.sending import delivery
 from tests.cli.conftest import run
 
 from ..support.peers import put

@@ -38,7 +38,7 @@ from raft_config.flags import (
 from raft_config.live.cache import latest
 from raft_config.middleware import settings_for_visitor
 from raft_config.testing import override_config, override_flag, override_switch
-from raft_config.writing.plan import ChangePlan
+from raft_config.writing.planning.plan import ChangePlan
 
 from ..support.single_node import store
 

@@ -20,7 +20,7 @@ from raft_config.live.cache import latest
 from raft_config.live.setting_state import before_and_after, setting_state_of, state_in
 from raft_config.schema import Setting
 from raft_config.state_machine import Note, Scheduled, Value, read_scheduled
-from raft_config.writing.plan import plan_switch
+from raft_config.writing.planning.plan import plan_switch
 
 SETTINGS = {
     "FEE": Setting(5),

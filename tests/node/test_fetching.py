@@ -15,7 +15,7 @@ from raft_config.node.fetching import PATIENCE_SECONDS, Fetcher
 from raft_config.state_machine import decode_command
 from raft_config.transport import wire
 from raft_config.transport.calls import Fetched
-from raft_config.writing import delivery
+from raft_config.writing.sending import delivery
 
 from ..support.peers import (
     GENERATION,

@@ -55,7 +55,7 @@ from raft_config.node.raft import FRESH_SECONDS
 from raft_config.state_machine import Command, digest_of, encode_command
 from raft_config.storage.journal_tables import JournalTables
 from raft_config.storage.local.version_file import VersionFile, version_file_of
-from raft_config.writing import leader_client
+from raft_config.writing.sending import leader_client
 
 from ..storage.helpers import at_commit, open_result, statements
 from ..support import peers as other_nodes

@@ -20,7 +20,7 @@ from benchmarks.nodes import free_ports
 from demo_site import cluster as clusters
 from demo_site.cluster import DemoError, Request
 from demo_site.supervisor import start_command
-from raft_config.writing.command_builder import encoded
+from raft_config.writing.building.command_builder import encoded
 
 from ..support.demos import Demo, run_demo
 

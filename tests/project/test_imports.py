@@ -54,7 +54,11 @@ HEAVY = (
     *("raft_config.core.raft", "raft_config.core.messages", "raft_config.history.records"),
     *("raft_config.core.state", "raft_config.state_machine.commands"),
     *("raft_config.storage.node_row", "raft_config.storage.database"),
-    *("raft_config.node.node", "raft_config.writing.delivery", "raft_config.transport.client"),
+    *(
+        "raft_config.node.node",
+        "raft_config.writing.sending.delivery",
+        "raft_config.transport.client",
+    ),
 )
 
 

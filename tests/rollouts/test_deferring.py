@@ -12,7 +12,7 @@ from raft_config.live.rollout import Rollout, Step
 from raft_config.rollouts.shares import steps_that_need_evidence
 from raft_config.schema import Setting
 from raft_config.state_machine import Command
-from raft_config.writing import delivery
+from raft_config.writing.sending import delivery
 from tests.cli.conftest import run
 
 from ..support.rollouts import Supervisor, visit

@@ -20,10 +20,10 @@ from raft_config.flags import add_to_flag, remove_from_flag
 from raft_config.history.states import current_state
 from raft_config.rollouts import changes, progress, step_timer
 from raft_config.schema import Setting
-from raft_config.writing import delivery
-from raft_config.writing.reverts import plan_restore
-from raft_config.writing.rollout_rules import RolloutRules
-from raft_config.writing.undo import can_undo, plan_undo
+from raft_config.writing.planning.reverts import plan_restore
+from raft_config.writing.planning.rollout_rules import RolloutRules
+from raft_config.writing.planning.undo import can_undo, plan_undo
+from raft_config.writing.sending import delivery
 
 from ..support.rollouts import Supervisor, visit
 

@@ -27,7 +27,7 @@ from raft_config.rollouts import changes
 from raft_config.schema import Setting
 from raft_config.state_machine import ROLLOUTS, FireSchedule
 from raft_config.storage.queries import poll_node
-from raft_config.writing import delivery
+from raft_config.writing.sending import delivery
 from tests.cli.conftest import run
 
 from ..support.rollouts import Supervisor, visit

@@ -12,7 +12,7 @@ from raft_config.history.change_summary import summarize
 from raft_config.history.states import current_state
 from raft_config.live.rollout import Rollout
 from raft_config.schema import Setting
-from raft_config.writing.plan import ChangePlan
+from raft_config.writing.planning.plan import ChangePlan
 
 from ..support.rollouts import Supervisor, visit
 

@@ -13,7 +13,7 @@ from raft_config.state_machine import (
     version_needed,
 )
 from raft_config.storage import check_command
-from raft_config.writing.delivery import send
+from raft_config.writing.sending.delivery import send
 
 NAME = f"{BOOKMARKS}audit"
 

@@ -29,7 +29,7 @@ from raft_config.storage.machines import file_contents
 from raft_config.storage.node_row import NodeRow
 from raft_config.storage.snapshots import StoredSnapshot
 from raft_config.storage.spool import IN_MEMORY_BYTES, Spool
-from raft_config.writing.schedule_changes import plan_edit
+from raft_config.writing.planning.schedule_changes import plan_edit
 
 from .helpers import IS_SQLITE
 

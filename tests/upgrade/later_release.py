@@ -8,7 +8,7 @@ import uuid
 from raft_config import Setting
 from raft_config.models import StoredValue
 from raft_config.state_machine import ROLLOUTS, Command, Note
-from raft_config.writing import delivery
+from raft_config.writing.sending import delivery
 
 Payments = enum.Enum("Payments", {name: name for name in ("sandbox", "bank", "card", "cash")})
 PAYMENTS = Setting(Payments.sandbox, public=True, group="Shop")

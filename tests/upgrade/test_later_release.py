@@ -37,8 +37,8 @@ from raft_config.state_machine import (
     decode_command,
     encode_command,
 )
-from raft_config.writing import delivery
-from raft_config.writing.schedule_changes import edit_schedule
+from raft_config.writing.planning.schedule_changes import edit_schedule
+from raft_config.writing.sending import delivery
 from tests.admin.conftest import DIFF, EDIT, HISTORY, LIST, SCHEDULES, Browser, text_of
 
 from .later_release import (

@@ -7,11 +7,11 @@ from django.utils import timezone
 from raft_config import Conditional, history
 from raft_config.history.timeline_text import Wording, timeline_in_words
 from raft_config.live.setting_state import state_in
-from raft_config.writing.command_builder import Author
-from raft_config.writing.from_python import write_from_python
-from raft_config.writing.overlaps import nested
-from raft_config.writing.plan import ChangePlan
-from raft_config.writing.trial import Present
+from raft_config.writing.answering.from_python import write_from_python
+from raft_config.writing.building.command_builder import Author
+from raft_config.writing.forecasting.trial import Present
+from raft_config.writing.planning.overlaps import nested
+from raft_config.writing.planning.plan import ChangePlan
 
 START = timezone.now().replace(microsecond=0)
 HOURS = Wording(time=lambda at: f"{(at - START.timestamp()) / 3600:g}h")

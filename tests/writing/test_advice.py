@@ -17,8 +17,8 @@ from raft_config.models import StoredValue
 from raft_config.schema.conditions import Clause, parse_condition
 from raft_config.schema.conditions.localized import COMPARISONS
 from raft_config.state_machine import Command, version_needed
-from raft_config.writing.advice import attributes, warnings_about
-from raft_config.writing.missing_names import missing_names
+from raft_config.writing.forecasting.advice import attributes, warnings_about
+from raft_config.writing.forecasting.missing_names import missing_names
 from tests.cli.conftest import run
 
 from ..live.test_conditional import respond

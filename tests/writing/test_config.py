@@ -34,8 +34,8 @@ from raft_config.proposals import cancel_schedule
 from raft_config.schema import Setting
 from raft_config.state_machine import SEAL, Command
 from raft_config.testing import override_config
-from raft_config.writing import delivery
-from raft_config.writing.command_builder import COMPARISONS_VERSION
+from raft_config.writing.building.command_builder import COMPARISONS_VERSION
+from raft_config.writing.sending import delivery
 
 from ..support.peers import eventually
 from ..support.single_node import failing_reads

@@ -20,10 +20,10 @@ from raft_config.node.node import get_node
 from raft_config.rollouts.changes import plan_action, plan_rollout
 from raft_config.schema import Setting
 from raft_config.state_machine import Command, Note, Origin
-from raft_config.writing.large_changes import NEVER
-from raft_config.writing.plan import ChangePlan, plan_switch
-from raft_config.writing.reverts import plan_restore, plan_revert
-from raft_config.writing.schedule_changes import plan_cancel
+from raft_config.writing.planning.plan import ChangePlan, plan_switch
+from raft_config.writing.planning.reverts import plan_restore, plan_revert
+from raft_config.writing.planning.schedule_changes import plan_cancel
+from raft_config.writing.sending.large_changes import NEVER
 from tests.cli.conftest import run
 
 HALF = [("50 %", "1d")]
@@ -344,7 +344,7 @@ def test_a_switch_off_does_not_keep_a_rollout_from_being_brought_back():
 
 def test_an_emergency_stop_needs_no_description(monkeypatch):
     rollout()
-    monkeypatch.setattr("raft_config.writing.plan.effects_of", lambda *_, **__: 1 / 0)
+    monkeypatch.setattr("raft_config.writing.planning.plan.effects_of", lambda *_, **__: 1 / 0)
 
     for plan in (plan_switch("FEE", off=True), plan_action("FEE", "take-back")):
         assert plan.effects() == ([], [])

@@ -7,18 +7,18 @@ from raft_config import config, history, proposals, rollouts
 from raft_config.exceptions import ConflictError, InvalidCommandError, NotPendingError
 from raft_config.node.node import get_node
 from raft_config.schema import Setting
-from raft_config.writing.overlaps import as_correction, nested
-from raft_config.writing.plan import ChangePlan
-from raft_config.writing.schedule_changes import (
+from raft_config.writing.forecasting.trial import Present
+from raft_config.writing.planning.overlaps import as_correction, nested
+from raft_config.writing.planning.plan import ChangePlan
+from raft_config.writing.planning.schedule_changes import (
     Replacement,
     plan_cancel,
     plan_edit,
     plan_end,
     plan_keep,
 )
-from raft_config.writing.successors import find_successor
-from raft_config.writing.trial import Present
-from raft_config.writing.undo import plan_undo
+from raft_config.writing.planning.successors import find_successor
+from raft_config.writing.planning.undo import plan_undo
 
 from .sales import HALF, at, in_admin, made, save, timeline, two_sales
 

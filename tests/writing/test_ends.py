@@ -8,8 +8,8 @@ from raft_config import config, history, proposals
 from raft_config.history.temporary_values import scheduled_end_times
 from raft_config.models import AnsweredRequest, PlanRecord
 from raft_config.schema import Setting
-from raft_config.writing.schedule_changes import plan_keep
-from raft_config.writing.undo import plan_undo
+from raft_config.writing.planning.schedule_changes import plan_keep
+from raft_config.writing.planning.undo import plan_undo
 
 from .sales import at, in_admin, made, save, timeline, warnings
 

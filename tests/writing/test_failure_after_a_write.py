@@ -12,7 +12,7 @@ from raft_config.management.cli.terminal import Exit
 from raft_config.node.node import get_node
 from raft_config.rollouts.dismissals import DISMISSED
 from raft_config.state_machine import Bookmark, CombineParts, Command
-from raft_config.writing import delivery
+from raft_config.writing.sending import delivery
 
 from .test_retries import SOON, VERBS, ada, attempts_at, deploy, each_way, version
 

@@ -26,7 +26,7 @@ from raft_config.schema import SchemaError, Setting, declared
 from raft_config.schema.files import StoredFile, _given, load_file, to_stored_file
 from raft_config.schema.pictures import is_whole_picture
 from raft_config.storage.machines.file_contents import FileContents
-from raft_config.writing import delivery
+from raft_config.writing.sending import delivery
 
 PNG = b64decode(
     "iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mNk+M9QDwADhgGAWjR9awAAAABJRU5ErkJggg=="

@@ -9,9 +9,9 @@ from raft_config import Conditional, config, rollouts
 from raft_config.exceptions import InvalidCommandError
 from raft_config.rollouts.changes import plan_rollout
 from raft_config.schema import Setting
-from raft_config.writing.plan import ChangePlan
-from raft_config.writing.schedule_changes import plan_edit, plan_keep
-from raft_config.writing.undo import plan_undo
+from raft_config.writing.planning.plan import ChangePlan
+from raft_config.writing.planning.schedule_changes import plan_edit, plan_keep
+from raft_config.writing.planning.undo import plan_undo
 
 from .sales import at, made, save, timeline, warnings
 

@@ -29,8 +29,8 @@ from raft_config.state_machine import (
     encode_command,
 )
 from raft_config.state_machine.packing import PACKED_VERSION
-from raft_config.writing import delivery, large_changes
-from raft_config.writing.large_changes import split_into_parts
+from raft_config.writing.sending import delivery, large_changes
+from raft_config.writing.sending.large_changes import split_into_parts
 
 pytestmark = pytest.mark.django_db(transaction=True)
 

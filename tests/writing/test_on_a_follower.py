@@ -163,7 +163,7 @@ def test_without_a_leader_an_import_fails_although_this_node_has_its_values(behi
 
 def test_without_a_leader_the_admin_does_not_say_that_nothing_is_left_to_change(behind, ada):
     behind.node.transport.down.add("b")
-    with mock.patch("raft_config.writing.delivery.LONGEST_SECONDS", 0.1):
+    with mock.patch("raft_config.writing.sending.delivery.LONGEST_SECONDS", 0.1):
         page = text_of(ada.get(f"{HISTORY}2/restore/", status=503))
     assert "cannot confirm that its values are current" in page
 
@@ -171,7 +171,7 @@ def test_without_a_leader_the_admin_does_not_say_that_nothing_is_left_to_change(
 @contextmanager
 def leader_down(cluster):
     cluster.node.transport.down.add("b")
-    with mock.patch("raft_config.writing.delivery.LONGEST_SECONDS", 0):
+    with mock.patch("raft_config.writing.sending.delivery.LONGEST_SECONDS", 0):
         yield
     cluster.node.transport.down.clear()
 

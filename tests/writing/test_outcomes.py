@@ -11,10 +11,10 @@ from django.db import OperationalError
 from raft_config import Conditional, config, history, proposals
 from raft_config.permissions import create_group_permissions, group_codename
 from raft_config.schema import Setting
-from raft_config.writing.command_builder import Author
-from raft_config.writing.outcomes import write
-from raft_config.writing.plan import ChangePlan, plan_switch
-from raft_config.writing.schedule_changes import (
+from raft_config.writing.answering.outcomes import write
+from raft_config.writing.building.command_builder import Author
+from raft_config.writing.planning.plan import ChangePlan, plan_switch
+from raft_config.writing.planning.schedule_changes import (
     plan_cancel,
     plan_edit,
     plan_end,

@@ -5,14 +5,14 @@ import pytest
 from raft_config import config, rollouts
 from raft_config.rollouts.changes import plan_rollout
 from raft_config.schema import Setting
-from raft_config.writing.plan import ChangePlan, plan_switch
-from raft_config.writing.schedule_changes import (
+from raft_config.writing.planning.plan import ChangePlan, plan_switch
+from raft_config.writing.planning.schedule_changes import (
     plan_cancel,
     plan_edit,
     plan_end,
     plan_keep,
 )
-from raft_config.writing.undo import plan_undo
+from raft_config.writing.planning.undo import plan_undo
 
 from .sales import (
     FOR_STAFF,

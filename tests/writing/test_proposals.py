@@ -31,7 +31,8 @@ from raft_config.exceptions import (
 )
 from raft_config.schema import Setting, declared
 from raft_config.state_machine import decode_command
-from raft_config.writing import delivery, leader_client, proposals
+from raft_config.writing import proposals
+from raft_config.writing.sending import delivery, leader_client
 
 from ..storage.helpers import open_result
 from ..support.peers import (

@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 
 from raft_config import Conditional, Setting, config, rollouts
 from raft_config.schema.conditions.redundancy import redundant_rules
-from raft_config.writing.plan import ChangePlan
+from raft_config.writing.planning.plan import ChangePlan
 from tests.cli.conftest import run
 
 WARNING = "FLAG: the rule for staff makes no difference, because it is on for everybody else too."

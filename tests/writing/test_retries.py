@@ -32,10 +32,12 @@ from raft_config.exceptions import (
 from raft_config.models import LogEntry
 from raft_config.node.node import get_node
 from raft_config.schema import Setting, declared
-from raft_config.writing import delivery, outcomes, schedule_changes
-from raft_config.writing.command_builder import Author
-from raft_config.writing.plan import ChangePlan
-from raft_config.writing.schedule_changes import plan_edit, plan_end
+from raft_config.writing.answering import outcomes
+from raft_config.writing.building.command_builder import Author
+from raft_config.writing.planning import schedule_changes
+from raft_config.writing.planning.plan import ChangePlan
+from raft_config.writing.planning.schedule_changes import plan_edit, plan_end
+from raft_config.writing.sending import delivery
 
 from ..admin.conftest import EDIT, HISTORY, LIST, SCHEDULES, Browser
 from ..cli.conftest import run

@@ -3,7 +3,7 @@
 import pytest
 
 from raft_config import Conditional, Setting
-from raft_config.writing.plan import ChangePlan
+from raft_config.writing.planning.plan import ChangePlan
 
 WARNING = 'IDS: the default has items of type int, but these are not: ["17"].'
 

@@ -20,7 +20,7 @@ from raft_config.node.node import get_node
 from raft_config.schema import Setting, display_text
 from raft_config.signals import config_changed
 from raft_config.writing import proposals
-from raft_config.writing.reverts import plan_restore, plan_revert
+from raft_config.writing.planning.reverts import plan_restore, plan_revert
 
 SETTINGS = {
     "CHECKOUT": Setting(default=False),

@@ -21,13 +21,18 @@ from raft_config.models import PlanRecord
 from raft_config.node.node import get_node
 from raft_config.rollouts.changes import plan_rollout
 from raft_config.schema import Setting
-from raft_config.writing import delivery
-from raft_config.writing.overlaps import nested
-from raft_config.writing.plan import ChangePlan
-from raft_config.writing.reverts import plan_restore
-from raft_config.writing.schedule_changes import Replacement, plan_edit, plan_end, plan_keep
-from raft_config.writing.trial import Present
-from raft_config.writing.undo import can_undo, plan_undo, undo_in_words
+from raft_config.writing.forecasting.trial import Present
+from raft_config.writing.planning.overlaps import nested
+from raft_config.writing.planning.plan import ChangePlan
+from raft_config.writing.planning.reverts import plan_restore
+from raft_config.writing.planning.schedule_changes import (
+    Replacement,
+    plan_edit,
+    plan_end,
+    plan_keep,
+)
+from raft_config.writing.planning.undo import can_undo, plan_undo, undo_in_words
+from raft_config.writing.sending import delivery
 
 from ..cli.conftest import run
 from .sales import HOURS, at, in_admin, made, save, timeline, two_sales, warnings
@@ -213,7 +218,9 @@ def test_an_undo_that_cannot_give_the_end_again_says_so(deploy, monkeypatch, cau
     if cause == "an older node":
         monkeypatch.setattr(type(get_node()), "all_speak", lambda _node, version: version < 5)
     elif cause == "too large":
-        monkeypatch.setattr("raft_config.writing.reverts.text_to_show", lambda *_: "x" * 10**7)
+        monkeypatch.setattr(
+            "raft_config.writing.planning.reverts.text_to_show", lambda *_: "x" * 10**7
+        )
 
     (warning,) = warnings(plan_undo(index))
     assert warning.startswith(

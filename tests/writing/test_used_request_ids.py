@@ -9,9 +9,9 @@ from django.core.files.base import ContentFile
 
 from raft_config import Conditional, Setting, config, exchange, proposals, rollouts
 from raft_config.exceptions import AwaitingApprovalError, InvalidCommandError
-from raft_config.writing import delivery
-from raft_config.writing.plan import ChangePlan
-from raft_config.writing.reverts import plan_revert
+from raft_config.writing.planning.plan import ChangePlan
+from raft_config.writing.planning.reverts import plan_revert
+from raft_config.writing.sending import delivery
 
 from .test_retries import NOW, SOON, STEPS, VERBS, ada, attempts_at, deploy, each_way, version
 
@@ -61,7 +61,7 @@ def test_the_id_of_a_change_of_another_setting_is_refused(name, interface, deplo
 
 def test_the_id_of_a_change_does_not_answer_a_request(deploy, ada):
     number = VERBS["approve"].before(deploy)
-    with mock.patch("raft_config.writing.gate.is_in_use", return_value=False):
+    with mock.patch("raft_config.writing.admitting.gate.is_in_use", return_value=False):
         config.set("OPEN", False, request_id="mine")
     with pytest.raises(InvalidCommandError, match="used for another change"):
         VERBS["approve"].python(number, user="ada", request_id="mine")

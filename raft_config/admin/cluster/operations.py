@@ -27,7 +27,7 @@ from ...cluster import Operation
 from ...conf.translation import localized_message
 from ...exceptions import InvalidCommandError, MembershipError, RaftConfigError
 from ...node.node import get_node
-from ...writing.command_builder import username_of
+from ...writing.building.command_builder import username_of
 from ..base import PageAdmin
 from ..csrf import is_confirmation
 from ..problems import PageProblem

@@ -17,7 +17,7 @@ from ...schema.conditions.named_users import names_users
 from ...schema.stored_values import has_unknown_fields, is_readable_rule
 from ...schema.strict_json import UnreadableValue
 from ...state_machine import Value
-from ...writing.rollout_rules import RolloutRules
+from ...writing.planning.rollout_rules import RolloutRules
 from .condition_field import BLANK, IF, ConditionField, row_numbers, typed_condition
 from .inputs import field_of, is_untouched
 from .settings import RESET, VALUE, SettingsForm

@@ -22,7 +22,7 @@ from django.utils.translation import gettext_lazy as _
 from ...live.setting_state import setting_state_of, state_in
 from ...schema import Setting
 from ...state_machine import Value, has_conditions
-from ...writing.plan import ChangePlan
+from ...writing.planning.plan import ChangePlan
 from .inputs import field_of, is_untouched
 from .shown import Shown, decode_shown, dump_shown, load_shown, shown_state
 from .why_and_when import WhenForm

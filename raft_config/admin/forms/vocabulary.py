@@ -17,7 +17,7 @@ from ...schema.conditions.operators import (
     Family,
     operators_of,
 )
-from ...writing.advice import attributes
+from ...writing.forecasting.advice import attributes
 
 
 def vocabulary(request: HttpRequest) -> dict[str, Any]:

@@ -30,12 +30,12 @@ from ...schema import present_names
 from ...schema.strict_json import MAX_INTEGER
 from ...state_machine import Plan
 from ...storage import stored_version
-from ...writing import gate
-from ...writing.earlier_state import StateBeforeEntry
-from ...writing.plan import ChangePlan
-from ...writing.reverts import plan_restore
-from ...writing.schedule_changes import Cancellation, Replacement
-from ...writing.undo import made_at, plan_undo, undo_in_words
+from ...writing.admitting import gate
+from ...writing.forecasting.earlier_state import StateBeforeEntry
+from ...writing.planning.plan import ChangePlan
+from ...writing.planning.reverts import plan_restore
+from ...writing.planning.schedule_changes import Cancellation, Replacement
+from ...writing.planning.undo import made_at, plan_undo, undo_in_words
 from ..base import PageAdmin
 from ..changes import (
     ChangeRow,

@@ -17,10 +17,10 @@ from ...history.states import current_states
 from ...history.timeline_text import gaps_in_words
 from ...node.node import get_node
 from ...state_machine import Scheduled, is_end
-from ...writing.consequences import ConsequenceKind
-from ...writing.schedule_changes import Cancellation, find_scheduled, plan_end
-from ...writing.successors import find_successor
-from ...writing.undo import plan_undo
+from ...writing.forecasting.consequences import ConsequenceKind
+from ...writing.planning.schedule_changes import Cancellation, find_scheduled, plan_end
+from ...writing.planning.successors import find_successor
+from ...writing.planning.undo import plan_undo
 from ..base import PageAdmin
 from ..carried_input import posted_fields
 from ..change_preview import missing_driver

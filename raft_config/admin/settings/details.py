@@ -24,7 +24,7 @@ from ...rollouts.progress import RolloutStatus, status
 from ...schema import Conditional, Setting, display, display_text, for_everybody, label_of, shorten
 from ...schema.conditions.localized import phrase
 from ...state_machine import ChangeRequest, Value
-from ...writing.missing_names import missing_names
+from ...writing.forecasting.missing_names import missing_names
 from ..changes import Author, author_of, value_display
 from ..problems import not_found
 from .failed_requests import FailedRequest, failed_requests

@@ -29,12 +29,12 @@ from ...node.node import get_node
 from ...schema import Conditional, Setting, label_of, labels_of
 from ...schema.files import StoredFile
 from ...state_machine import NEST_VERSION
-from ...writing import delivery
-from ...writing.differences import text_to_show
-from ...writing.files import store_contents
-from ...writing.overlaps import nested
-from ...writing.plan import ChangePlan
-from ...writing.trial import Present
+from ...writing.forecasting.differences import text_to_show
+from ...writing.forecasting.trial import Present
+from ...writing.planning.overlaps import nested
+from ...writing.planning.plan import ChangePlan
+from ...writing.sending import delivery
+from ...writing.sending.files import store_contents
 from ..base import PageAdmin
 from ..carried_input import SEALED, fits, posted_fields, seal_fields
 from ..change_preview import (

@@ -9,7 +9,7 @@ from typing import Any, Final, NamedTuple
 from ...approvals import requests
 from ...history import records
 from ...state_machine import ChangeRequest, RequestStatus
-from ...writing.authors import is_author
+from ...writing.admitting.authors import is_author
 
 LAST_EVENTS: Final = 100
 REMINDER_SECONDS: Final = 7 * 24 * 60 * 60

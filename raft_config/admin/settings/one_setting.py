@@ -21,11 +21,11 @@ from ...live.setting_state import state_in
 from ...schema import Conditional, display
 from ...schema.conditions import parse_condition
 from ...schema.conditions.localized import phrase
-from ...writing.advice import warnings_about
-from ...writing.command_builder import with_conditions
-from ...writing.plan import ChangePlan
-from ...writing.rollout_rules import RolloutRules
-from ...writing.rule_warnings import order_warnings, redundancy_warnings
+from ...writing.building.command_builder import with_conditions
+from ...writing.forecasting.advice import warnings_about
+from ...writing.forecasting.rule_warnings import order_warnings, redundancy_warnings
+from ...writing.planning.plan import ChangePlan
+from ...writing.planning.rollout_rules import RolloutRules
 from ..base import PageAdmin
 from ..change_preview import ChangePreview
 from ..changes import applied_rows, end_times

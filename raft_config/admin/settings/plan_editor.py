@@ -16,8 +16,13 @@ from ... import history
 from ...history.timeline_text import timeline_in_words
 from ...schema import Setting, declared
 from ...state_machine import Scheduled, Value, is_end
-from ...writing.plan import ChangePlan
-from ...writing.schedule_changes import plan_edit, planned_states, planned_times, typed_reason
+from ...writing.planning.plan import ChangePlan
+from ...writing.planning.schedule_changes import (
+    plan_edit,
+    planned_states,
+    planned_times,
+    typed_reason,
+)
 from ..base import PageAdmin
 from ..changes import short_labels
 from ..forms.condition_field import IF, row_numbers

@@ -15,10 +15,10 @@ from ...approvals import requests
 from ...exceptions import OutcomeUnknownError, RaftConfigError
 from ...state_machine import CancelSchedule, ChangeRequest, RequestStatus
 from ...state_machine.requests import DECISIONS
-from ...writing.authors import is_author
-from ...writing.command_builder import Author
-from ...writing.consequences import ConsequenceKind
-from ...writing.outcomes import Outcome
+from ...writing.admitting.authors import is_author
+from ...writing.answering.outcomes import Outcome
+from ...writing.building.command_builder import Author
+from ...writing.forecasting.consequences import ConsequenceKind
 from ..base import PageAdmin
 from ..changes import author_of, coming_step, request_rows
 from ..problems import PageProblem, not_found

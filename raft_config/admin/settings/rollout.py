@@ -17,9 +17,9 @@ from ...rollouts import changes
 from ...rollouts.guard import GuardOutcome
 from ...rollouts.progress import status
 from ...schema import display, label_of
-from ...writing.delivery import catch_up
-from ...writing.outcomes import Outcome
-from ...writing.plan import ChangePlan
+from ...writing.answering.outcomes import Outcome
+from ...writing.planning.plan import ChangePlan
+from ...writing.sending.delivery import catch_up
 from ..base import PageAdmin
 from ..carried_input import posted_fields
 from ..change_preview import ChangePreview

@@ -21,7 +21,7 @@ from ...schema.conditions.localized import phrase
 from ...schema.formatting import duration_in_words
 from ...state_machine import Record
 from ...storage.tallies import Point
-from ...writing.rule_warnings import who_keeps_new_value
+from ...writing.forecasting.rule_warnings import who_keeps_new_value
 from ..changes import author_of
 from ..forms.rollouts import ActionForm, StartForm
 from ..times import in_words, moment

@@ -17,7 +17,7 @@ from ...rollouts.progress import RolloutStatus
 from ...schema import Conditional, Setting, brief, display
 from ...schema.conditions.summary import audiences
 from ...state_machine import CancelSchedule, ChangeRequest, Note
-from ...writing.schedule_changes import typed_reason
+from ...writing.planning.schedule_changes import typed_reason
 from ..switched_off import missed_changes, missed_in_words
 from ..wording import BRIEF
 from .details import SettingDetails

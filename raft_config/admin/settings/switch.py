@@ -13,7 +13,7 @@ from ... import permissions
 from ...exceptions import InvalidCommandError
 from ...history.states import current_state
 from ...schema import brief, label_of
-from ...writing.plan import ChangePlan, plan_switch
+from ...writing.planning.plan import ChangePlan, plan_switch
 from ..base import PageAdmin
 from ..plan_review import PlanReview
 from ..problems import PageError, PageProblem, bad_request, message_of

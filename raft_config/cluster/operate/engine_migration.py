@@ -32,7 +32,7 @@ from ...process.refresher import refresher_of
 from ...state_machine import SEAL, Command, Note, digest_of, dump_snapshot, load_snapshot
 from ...storage import stored_settings
 from ...storage.rebuild import begin_from_backup, lift_seal
-from ...writing.delivery import catch_up, submit
+from ...writing.sending.delivery import catch_up, submit
 
 MoveStep = Literal["move", "follow", "bring back", "done"]
 

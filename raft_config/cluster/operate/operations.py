@@ -14,7 +14,7 @@ from ...exceptions import (
 )
 from ...node.node import Node, get_node
 from ...transport.calls import read_reply
-from ...writing.leader_client import Attempts
+from ...writing.sending.leader_client import Attempts
 from .executor import answer_here, note_event, query_quorum
 from .plans import NODE_OPERATIONS, PLANS, Operation, OperationPlan
 

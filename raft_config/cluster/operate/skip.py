@@ -17,8 +17,8 @@ from ...node.node import Node
 from ...node.reachability import SKIP_SECONDS
 from ...state_machine import SKIPPED, MachineCommand, SkipCommand, decode_command
 from ...storage.machines.commands import shortened
-from ...writing.command_builder import build_note
-from ...writing.delivery import submit
+from ...writing.building.command_builder import build_note
+from ...writing.sending.delivery import submit
 from ..report.facts import Facts
 from ..report.survey import query_all
 

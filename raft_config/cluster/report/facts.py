@@ -18,8 +18,8 @@ from ...storage.summary import NodeSummary
 from ...storage.tallies import Tallies
 from ...transport.auth import signer_for
 from ...transport.validation import NodeId
-from ...writing.encryption_keys import lacks_key
-from ...writing.gate import approval_hash
+from ...writing.admitting.gate import approval_hash
+from ...writing.sending.encryption_keys import lacks_key
 from . import status
 
 

@@ -43,9 +43,9 @@ from ...models import Node
 from ...schema import Setting, declared
 from ...schema.masking import revealing_unknown
 from ...storage import stored_version
-from ...writing.consequences import Effects
-from ...writing.delivery import recording_writes
-from ...writing.gate import without_approval
+from ...writing.admitting.gate import without_approval
+from ...writing.forecasting.consequences import Effects
+from ...writing.sending.delivery import recording_writes
 from .terminal import Exit, Terminal, json_option, one_line
 
 _EXIT_CODES: Mapping[type[Exception], Exit] = {

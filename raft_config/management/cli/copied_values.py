@@ -17,9 +17,9 @@ from ...live import config
 from ...live.value_set import Loaded
 from ...schema import Conditional, SchemaError, declared
 from ...state_machine import Origin
-from ...writing.differences import Difference
-from ...writing.outcomes import Outcome
-from ...writing.plan import ChangePlan
+from ...writing.answering.outcomes import Outcome
+from ...writing.forecasting.differences import Difference
+from ...writing.planning.plan import ChangePlan
 from .diffs import difference_data, difference_lines, skipped_lines
 from .terminal import Exit, Terminal, one_line
 from .write_options import catch_up, consequence_lines, plan_options, write

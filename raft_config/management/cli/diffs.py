@@ -19,8 +19,8 @@ from ...schema.formatting import described_text, json_value, written_text
 from ...schema.kinds import ITEM_KINDS
 from ...schema.strict_json import parse_typed, plain_value
 from ...schema.text import write
-from ...writing.differences import Difference
-from ...writing.plan import ChangePlan
+from ...writing.forecasting.differences import Difference
+from ...writing.planning.plan import ChangePlan
 from .terminal import one_line
 
 

@@ -13,11 +13,11 @@ from ... import history
 from ...cluster.report.status import is_single_site
 from ...exceptions import noop
 from ...history.records import Change, plan_at
-from ...writing.differences import Difference
-from ...writing.plan import ChangePlan
-from ...writing.reverts import plan_restore
-from ...writing.schedule_changes import Cancellation
-from ...writing.undo import plan_undo
+from ...writing.forecasting.differences import Difference
+from ...writing.planning.plan import ChangePlan
+from ...writing.planning.reverts import plan_restore
+from ...writing.planning.schedule_changes import Cancellation
+from ...writing.planning.undo import plan_undo
 from .command import Subcommand, require_setting
 from .diffs import difference_lines, pair_data
 from .terminal import Exit, Terminal, json_option, local_time, one_line, utc_time

@@ -15,7 +15,7 @@ from ...exchange import import_export
 from ...live import config
 from ...schema import declared
 from ...state_machine import Origin
-from ...writing.differences import Difference
+from ...writing.forecasting.differences import Difference
 from .command import Subcommand, one_version, require_setting
 from .diffs import difference_data, difference_lines
 from .files import read_input, write_text

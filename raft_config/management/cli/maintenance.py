@@ -11,14 +11,14 @@ from ...conf.translation import localized_message
 from ...exceptions import noop
 from ...schema import declared, stubs
 from ...state_machine import Origin, Rewrite, Scheduled
-from ...writing.maintenance import (
+from ...writing.answering.outcomes import Outcome, write
+from ...writing.planning.maintenance import (
     Rewriting,
     StaleNames,
     find_reencryption,
     find_stale,
     history_with_older_keys,
 )
-from ...writing.outcomes import Outcome, write
 from .command import Subcommand
 from .diffs import text_line
 from .files import write_text

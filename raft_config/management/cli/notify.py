@@ -17,7 +17,7 @@ from ...conf.notify_target import Target
 from ...exceptions import noop
 from ...node.node import Node, get_node
 from ...state_machine import HISTORY_ENTRIES, Note
-from ...writing.delivery import catch_up
+from ...writing.sending.delivery import catch_up
 from .command import Subcommand
 from .terminal import Exit, Terminal, json_option
 from .write_options import login_name

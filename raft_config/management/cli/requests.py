@@ -11,9 +11,9 @@ from django.utils.translation import gettext as _
 from ...approvals import requests
 from ...exceptions import noop
 from ...state_machine import CancelSchedule, ChangeRequest, RequestStatus
-from ...writing.consequences import Effects
-from ...writing.outcomes import write
-from ...writing.trial import Present
+from ...writing.answering.outcomes import write
+from ...writing.forecasting.consequences import Effects
+from ...writing.forecasting.trial import Present
 from .command import Subcommand
 from .diffs import difference_data, difference_lines
 from .terminal import Exit, Terminal, json_option, local_time, one_line

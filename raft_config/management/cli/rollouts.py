@@ -12,9 +12,9 @@ from ...exceptions import noop
 from ...live.cache import latest
 from ...rollouts import changes
 from ...rollouts.progress import RolloutStatus, status, under_way
-from ...writing.delivery import catch_up
-from ...writing.outcomes import Outcome
-from ...writing.plan import ChangePlan
+from ...writing.answering.outcomes import Outcome
+from ...writing.planning.plan import ChangePlan
+from ...writing.sending.delivery import catch_up
 from .command import Subcommand, one_version, require_setting
 from .diffs import present_line
 from .terminal import Exit, Terminal, local_time, one_line

@@ -17,7 +17,7 @@ from ...history.states import current_states
 from ...history.timeline_text import timeline_data, timeline_in_words
 from ...node.node import get_node
 from ...state_machine import Scheduled, TemporaryEnd, read_scheduled
-from ...writing.schedule_changes import plan_cancel, plan_edit, plan_end, plan_keep
+from ...writing.planning.schedule_changes import plan_cancel, plan_edit, plan_end, plan_keep
 from .command import Subcommand, require_setting
 from .diffs import text_data, text_line
 from .terminal import Exit, Terminal, json_option, local_time, one_line, utc_time

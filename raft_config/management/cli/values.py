@@ -28,8 +28,8 @@ from ...live.visitors import Visitor
 from ...schema import MASK, Conditional, Setting, declared, groups
 from ...schema.files import as_data_url
 from ...schema.formatting import json_value
-from ...writing.outcomes import Outcome
-from ...writing.plan import ChangePlan, plan_switch
+from ...writing.answering.outcomes import Outcome
+from ...writing.planning.plan import ChangePlan, plan_switch
 from .command import Subcommand, one_version, require_setting
 from .diffs import present_line, removed_rule_lines, value_line
 from .files import read_input, read_standard_input

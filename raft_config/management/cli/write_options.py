@@ -18,14 +18,14 @@ from django.utils.timezone import is_naive, make_aware
 from django.utils.translation import gettext as _
 
 from ...state_machine import Origin
-from ...writing import outcomes
-from ...writing.command_builder import Author
-from ...writing.consequences import ConsequenceKind
-from ...writing.delivery import catch_up_to_plan
-from ...writing.dry_runs import catch_up_or_warn
-from ...writing.outcomes import Outcome
-from ...writing.plan import ChangePlan
-from ...writing.schedule_changes import Cancellation
+from ...writing.answering import outcomes
+from ...writing.answering.outcomes import Outcome
+from ...writing.building.command_builder import Author
+from ...writing.forecasting.consequences import ConsequenceKind
+from ...writing.forecasting.dry_runs import catch_up_or_warn
+from ...writing.planning.plan import ChangePlan
+from ...writing.planning.schedule_changes import Cancellation
+from ...writing.sending.delivery import catch_up_to_plan
 from .diffs import difference_data, difference_lines, skipped_lines
 from .terminal import Exit, Terminal, json_option, one_line
 

@@ -13,7 +13,7 @@ from ...cluster.operate.backup import Backup, refuse_empty_backup, take_backup
 from ...conf.translation import localized_message
 from ...exceptions import NotLeaderError, PeerError, UnavailableError, noop
 from ...node.node import get_node
-from ...writing.delivery import catch_up
+from ...writing.sending.delivery import catch_up
 from ..cli.command import TerminalCommand
 from ..cli.files import write_backup
 from ..cli.terminal import Exit, Terminal

@@ -17,7 +17,7 @@ from ...cluster.report.notify_check import check_notifications
 from ...conf import RaftConfig
 from ...exceptions import noop
 from ...node.node import get_node
-from ...writing.encryption_keys import undecryptable
+from ...writing.sending.encryption_keys import undecryptable
 from ..cli.command import TerminalCommand
 from ..cli.files import write_last_backup
 from ..cli.operator_command import confirm, confirm_by_typing, yes_option

@@ -1,0 +1,1 @@
+"""Turns a command that needs an approval into a request. Start at `gate`."""

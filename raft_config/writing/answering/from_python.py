@@ -1,0 +1,108 @@
+"""How the Python interface reports a write: it returns an answer or raises, and logs messages."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable
+from datetime import datetime
+from typing import TypedDict
+
+from django.core.exceptions import ValidationError
+from django.db import Error as DatabaseFailure
+from django.utils import translation
+
+from ...exceptions import CommandError
+from ...node.node import get_node
+from ...state_machine import Answer, Origin
+from ..building.command_builder import Author
+from ..forecasting.consequences import Effects, muted_warnings
+from ..forecasting.trial import is_node_muted
+from ..sending.delivery import refuse_within_atomic
+from .outcomes import Writable, write
+from .replay import Replay
+
+logger = logging.getLogger("raft_config")
+
+
+class _Common(TypedDict, total=False):
+    comment: object
+    request_id: object
+    timeout_seconds: float | None
+
+
+class AnswerOptions(_Common, total=False):
+    """The options for answering a request for approval. `user` is a separate, required argument."""
+
+    origin: str
+
+
+class Options(AnswerOptions, total=False):
+    """The options of a write without `apply_at` or `expires_at`; see `DeclaredConfig`."""
+
+    user: object
+
+
+class ResetOptions(_Common, total=False):
+    """The options of `config.reset`."""
+
+    user: object
+    apply_at: datetime | None
+
+
+class SetOptions(ResetOptions, total=False):
+    """The options of `config.set`."""
+
+    expires_at: datetime | None
+
+
+class PlanOptions(SetOptions, total=False):
+    """The options of `ChangePlan.propose`."""
+
+    origin: str
+
+
+class RolloutOptions(Options, total=False):
+    """The options of an action on a roll-out."""
+
+    expected_index: int | None
+
+
+def write_from_python(
+    make_plan: Callable[[], Writable | None], author: Author, *, may_wait: bool = True
+) -> Answer:
+    """`write` for a program. Raises AwaitingApprovalError if the change has become a request."""
+    describe = _effects_to_log if author.origin == Origin.PYTHON else _no_effects
+    outcome = write(make_plan, author, describe, may_wait=may_wait)
+    for consequence in outcome.consequences:
+        level = logging.WARNING if consequence.is_warning else logging.INFO
+        logger.log(level, "%s", consequence.text)
+    if outcome.waiting:
+        raise outcome.waiting
+    return Answer(outcome.index)
+
+
+def _no_effects(_plan: Writable | Replay) -> Effects:
+    return Effects([], [])
+
+
+def _effects_to_log(plan: Writable | Replay) -> Effects:
+    """The plan's effects in English, or none if they cannot be computed."""
+    refuse_within_atomic(get_node())
+    try:
+        # The values of a program's `ChangePlan` are not validated yet, and most such plans are too
+        # simple to need a trial. `trial_to_log` handles both.
+        trial = plan.effects if isinstance(plan, Replay) else plan.trial_to_log()
+        if trial:
+            with translation.override(None):
+                return trial()
+        if is_node_muted():
+            with translation.override(None):
+                return Effects([], muted_warnings())
+    except (ValidationError, CommandError):
+        pass  # the write itself raises the same error, in the caller's language
+    except Exception as error:  # noqa: BLE001 - a line of the log must never stop a change
+        # Log only the type: the message may contain a secret. If the database is down, the write
+        # itself reports that.
+        level = logging.INFO if isinstance(error, DatabaseFailure) else logging.WARNING
+        logger.log(level, "Cannot compute the consequences of a change: %s", type(error).__name__)
+    return Effects([], [])

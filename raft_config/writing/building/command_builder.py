@@ -1,0 +1,371 @@
+"""Builds a command: validates and encodes it before it is sent to any other node."""
+
+from __future__ import annotations
+
+import operator
+import time
+import uuid
+from collections.abc import Collection, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+from datetime import datetime
+from typing import Any
+
+from django.core.exceptions import ValidationError
+from django.utils import timezone
+
+from ...conf import did_you_mean, get_config
+from ...exceptions import InvalidCommandError, noop
+from ...history.states import current_states
+from ...live.attribute_checks import check_attributes, has_new_forms
+from ...live.cache import latest, may_have_conditions
+from ...live.setting_state import SettingState, setting_state_of, state_in
+from ...live.value_set import Loaded
+from ...node.node import get_node
+from ...node.upkeep import scheduled_under_former_names
+from ...schema import (
+    Conditional,
+    SchemaError,
+    Setting,
+    clean_together,
+    declared,
+    stored_name_of,
+)
+from ...schema.conditions import Clause
+from ...schema.resolution import clean_each, declared_salt
+from ...schema.size import TOO_LARGE
+from ...schema.stored_values import with_unknown_fields
+from ...schema.strict_json import with_fields
+from ...state_machine import REWRITE_VERSION, Note, Origin, Rewrite
+from ...storage.rows import whole_schedule
+from .unknown_parts import require_known_rules
+
+COMPARISONS_VERSION = 5
+"""Comparisons of this protocol version or later are checked one by one; for others, see `_salt`."""
+
+MAX_TIMESTAMP = datetime.fromisoformat("9999-01-01T00:00:00+00:00").timestamp()
+"""A later time could overflow `datetime` in some time zones."""
+
+
+@dataclass(frozen=True, slots=True)
+class Author:
+    """Who makes a change and why, and how it is sent. `DeclaredConfig` explains these options."""
+
+    user: object = ""
+    comment: object = ""
+    origin: str = Origin.PYTHON
+    request_id: object = None
+    timeout_seconds: float | None = None
+    _new_id: str = field(default_factory=lambda: uuid.uuid4().hex, init=False)
+
+    @property
+    def id(self) -> str:
+        """The request id of the change."""
+        return str(self.request_id or self._new_id)
+
+    def note(self) -> Note:
+        return build_note(self.user, self.comment, self.origin)
+
+    def after_conflict(self) -> Author:
+        """A copy with a new request id. A retry under the old id would get the conflict again."""
+        return replace(self, request_id=id_after_conflict(self.id))
+
+
+def id_after_conflict(request_id: str) -> str:
+    return f"{request_id}+"
+
+
+def known_setting(name: str) -> Setting:
+    """The declared setting of this name. Raises InvalidCommandError."""
+    if name not in declared():
+        hint = did_you_mean(name, tuple(declared()))
+        raise InvalidCommandError(
+            noop("There is no setting %(name)s; declare it first. %(hint)s"), name=name, hint=hint
+        )
+    return declared()[name]
+
+
+def changeable_setting(name: str) -> Setting:
+    """Like `known_setting`, for a change on this node."""
+    setting = known_setting(name)
+    if setting.is_from_environment:
+        raise InvalidCommandError(
+            noop(
+                "%(name)s is decided by the environment variable %(variable)s of this node. "
+                "Change it there, or remove the variable."
+            ),
+            name=name,
+            variable=setting.env,
+        )
+    return setting
+
+
+def involves_conditions(values: Mapping[str, Any], reset: Sequence[str]) -> bool:
+    """False if neither the new nor the stored values have conditions, so none need be loaded."""
+    has_new_conditions = any(isinstance(value, Conditional) for value in values.values())
+    return has_new_conditions or may_have_conditions([*values, *reset], get_node().storage.recent)
+
+
+def _state_to_keep(loaded: Loaded, name: str, starts_at: float | None) -> SettingState:
+    """The state whose conditions a setting keeps when it gets a plain value.
+
+    A scheduled change does not keep the conditions of a roll-out, which may be taken back before
+    the change is due. Nor does it keep those of a temporary value that will have ended by then.
+    """
+    if starts_at is None:
+        return setting_state_of(name, loaded.stored)
+    state = current_states([name], loaded.stored)[name]
+    at_start = state.lasting
+    for temporary, end in state.running:
+        if end.at > starts_at:
+            at_start = temporary
+            break
+    if at_start.conditional and state.lasting.rollout:
+        return state_in(name, state.lasting.rollout.before)
+    return at_start
+
+
+def with_conditions(
+    values: Mapping[str, Any], starts_at: float | None = None
+) -> tuple[dict[str, Any], dict[str, int]]:
+    """Return the values with their current conditions added, and the indexes that set those.
+
+    A plain value replaces only the value for everybody else; the values for particular visitors are
+    kept. Shares keep their salt, so the same visitors stay in them. Raises ValidationError for a
+    condition on an unknown attribute, and InvalidCommandError as `require_known_rules`.
+    """
+    check_attributes(values)
+    loaded = latest()
+    complete = dict(values)
+    kept_indexes = {}
+    for name, value in values.items():
+        if name not in declared():
+            continue
+        state = _state_to_keep(loaded, name, starts_at)
+        stored = state.whole
+        removes_rules = isinstance(value, Conditional) and not value.cases
+        if not removes_rules:
+            require_known_rules(state)
+        if isinstance(value, Conditional):
+            if value.unknown_fields is None:
+                complete[name] = with_unknown_fields(value, stored)
+        elif stored.cases or stored.unknown_fields:
+            complete[name] = replace(stored, value=value)
+            kept_indexes[name] = loaded.index_of(name)
+        if isinstance(complete[name], Conditional):
+            salt = _salt(name, complete[name], loaded)
+            complete[name] = replace(complete[name], salt=salt)
+    return complete, kept_indexes
+
+
+def _salt(name: str, value: Conditional, loaded: Loaded) -> str:
+    """The salt to store with the value; "" if the salt from the declaration is enough."""
+    salt = loaded.salt_for(name, value)
+    with suppress(SchemaError):  # the error is reported when the value is cleaned
+        # Members on an earlier release cannot read a salt, so a change with one is refused until
+        # they are upgraded. That is what we want for conditions that they cannot read either.
+        # Otherwise leave the default salt out for now: the leader adds it where needed after the
+        # upgrade.
+        if has_new_forms(value):
+            return salt
+        is_default_salt = salt == declared_salt(name)
+        if is_default_salt and not (value.has_shares and get_node().all_speak(REWRITE_VERSION)):
+            return ""
+    return salt
+
+
+def _require_same_meaning(values: Mapping[str, Any]) -> None:
+    """Refuse to add a comparison that a member on an earlier release would evaluate differently."""
+    for name, value in values.items():
+        newest = _newest_clauses(value)
+        if not newest:
+            continue
+        added = newest - _newest_clauses(latest().conditions_of(name))
+        if not added:
+            continue
+        version = max(clause.version_needed for clause in added)
+        node = get_node()
+        # This node's own version may not be recorded in the cluster's configuration yet.
+        if not node.all_speak(version):
+            node.require_version(version)
+
+
+def _newest_clauses(value: Any) -> set[Clause]:
+    """The comparisons in `value` that need COMPARISONS_VERSION or a later one."""
+    if not isinstance(value, Conditional):
+        return set()
+    clauses = [clause for _text, condition, _value in value.rules for clause in condition.clauses]
+    return {clause for clause in clauses if clause.version_needed >= COMPARISONS_VERSION}
+
+
+def require_room(values: Mapping[str, Any]) -> None:
+    """Reject values that are far too large or too deeply nested, before any further work.
+
+    The errors have the same types as those that the later checks would raise.
+    """
+    for name in values.keys() & declared().keys():
+        try:
+            declared()[name].require_room(values[name])
+        except ValidationError as error:  # noqa: PERF203 - the first one ends the loop
+            if error.code != TOO_LARGE:
+                raise ValidationError({name: error}) from None
+            problem = noop(
+                "The value of %(name)s is too large: it may have at most %(limit)s bytes "
+                "(MAX_COMMAND_BYTES)."
+            )
+            raise InvalidCommandError(problem, name=name, **(error.params or {})) from None
+
+
+def encoded(
+    values: Mapping[str, Any], reset: Sequence[str] = (), switch: Mapping[str, bool] | None = None
+) -> dict[str, str]:
+    """Validate and encode `values`.
+
+    Raises InvalidCommandError, or a ValidationError that lists all problems.
+    """
+    settings = {name: changeable_setting(name) for name in (*values, *reset)}
+    if both := sorted(values.keys() & set(reset)):
+        raise InvalidCommandError(
+            noop("Set and reset at once: %(names)s. Choose one."), names=", ".join(both)
+        )
+    cleaned = clean_each(values)
+    clean_values = {name: value for name, (value, _text) in cleaned.items()}
+    _require_same_meaning(clean_values)
+    check_together(clean_values, reset, switch or {})
+    texts = {name: _sealed(name, settings[name], text) for name, (_value, text) in cleaned.items()}
+    for name, value in values.items():
+        if isinstance(value, Conditional):
+            texts[name] = with_fields(texts[name], value.unknown_fields)
+    return texts
+
+
+def check_together(
+    values: Mapping[str, Any], reset: Sequence[str], switch: Mapping[str, bool]
+) -> None:
+    """Raise ValidationError if the project's checks reject the values after this change."""
+    off = latest().off if switch else {}
+    resumed = {name: kept for name, kept in off.items() if switch.get(name) is False}
+    defaults = {name: declared()[name].default for name in reset}
+    changed = {**resumed, **defaults, **values}
+    if changed:  # an emergency stop sets no value, and no check may reject it
+        clean_together(changed, _in_force, _rolled_out)
+
+
+def _in_force() -> dict[str, Any]:
+    loaded = latest()
+    return {**loaded.values, **loaded.conditional}
+
+
+def _rolled_out() -> dict[str, Any]:
+    """The values that everybody will get once the running roll-outs are finished."""
+    loaded = latest()
+    final_values = {}
+    for name in loaded.conditional:
+        if rollout := setting_state_of(name, loaded.stored).rollout:
+            final = state_in(name, rollout.value)
+            if not final.problem:
+                final_values[name] = final.value
+    return final_values
+
+
+def _sealed(name: str, setting: Setting, text: str) -> str:
+    try:
+        return setting.seal(text)
+    except SchemaError as error:  # the setting is a secret, and there is no encryption key
+        raise InvalidCommandError(
+            noop("%(name)s cannot be stored: the value %(problem)s."), name=name, problem=error
+        ) from error
+
+
+def expectations(expected: Mapping[str, Any]) -> dict[str, int]:
+    """The expected index of each setting, by the name it is stored under."""
+    indexes: dict[str, int] = {}
+    for name, raw_index in expected.items():
+        # A value is stored under a former name until it is changed.
+        stored_name = stored_name_of(name, latest().stored) if name in declared() else None
+        try:  # a hidden form field gives the index as a string
+            index = int(raw_index) if isinstance(raw_index, str) else operator.index(raw_index)
+        except (TypeError, ValueError) as error:
+            problem = noop("The expected index of %(name)s must be a whole number.")
+            raise InvalidCommandError(problem, name=name) from error
+        indexes[stored_name or name] = index
+    return indexes
+
+
+def with_former_names(replaced: Collection[str], reset: Sequence[str]) -> tuple[str, ...]:
+    """The names to reset, plus any stored former names, whose old values must not reappear."""
+    names = {*replaced, *reset} & declared().keys()
+    former = {old_name for name in names for old_name in declared()[name].renamed_from}
+    if former:  # otherwise no value has to be loaded
+        former &= latest().stored.keys()
+    return tuple(dict.fromkeys([*reset, *sorted(former - {*replaced})]))
+
+
+def move_needed(
+    names: Collection[str], user: object, switched: Collection[str], *, is_temporary: bool = False
+) -> Rewrite | None:
+    """The `Rewrite` that moves renamed settings to their current names, if a change needs it.
+
+    Without it, the change would hide a scheduled change or a switch-off under a former name. A
+    temporary change must not hide a value either: after another rename, readers would find both.
+    """
+    # The end of a temporary value may name a setting that is no longer declared.
+    names = {*names, *switched} & declared().keys()
+    if not any(declared()[name].renamed_from for name in names):
+        return None
+    scheduled = scheduled_under_former_names(whole_schedule(get_config().database))
+    renamed = {name: former for name, former in scheduled.items() if name in names}
+    for name in names:
+        former = declared()[name].renamed_from
+        texts = [
+            latest().stored[old_name].text for old_name in former if old_name in latest().stored
+        ]
+        hides_value = is_temporary and texts and get_node().all_speak(REWRITE_VERSION)
+        if hides_value or any(name in switched or state_in(name, text).is_off for text in texts):
+            renamed[name] = former
+    note = build_note(user, "", Origin.MAINTENANCE)
+    return Rewrite(uuid.uuid4().hex, renamed=renamed, note=note) if renamed else None
+
+
+def username_of(user: object) -> str:
+    name = user.get_username() if hasattr(user, "get_username") else user
+    return "" if name is None else str(name)
+
+
+def build_note(user: object, comment: object, origin: str) -> Note:
+    text = "" if comment is None else str(comment)  # the comment may be a lazy translation
+    return Note(time.time(), username_of(user), origin, get_config().node_id, text)
+
+
+def period(
+    apply_at: datetime | None, expires_at: datetime | None, *, is_retry: bool
+) -> tuple[float | None, float | None]:
+    """Validate both times, and return them as seconds since the epoch. Raises InvalidCommandError.
+
+    A retry may give times in the past, because it has to get the answer to its first attempt.
+    """
+    starts_at, ends_at = _timestamp("apply_at", apply_at), _timestamp("expires_at", expires_at)
+    for name, timestamp in (("apply_at", starts_at), ("expires_at", ends_at)):
+        if timestamp is None:
+            continue
+        earliest = 0 if is_retry else time.time()
+        if timestamp <= earliest:
+            raise InvalidCommandError(noop("%(name)s must be in the future."), name=name)
+        if timestamp >= MAX_TIMESTAMP:
+            raise InvalidCommandError(noop("%(name)s must be before the year 9999."), name=name)
+    if starts_at is not None and ends_at is not None and ends_at <= starts_at:
+        raise InvalidCommandError(noop("expires_at must be later than apply_at."))
+    return starts_at, ends_at
+
+
+def _timestamp(name: str, moment: object) -> float | None:
+    if moment is None:
+        return None
+    # Without USE_TZ, every datetime of a project is naive, even timezone.now().
+    needs_zone = timezone.is_aware(timezone.now())
+    if not isinstance(moment, datetime) or (needs_zone and timezone.is_naive(moment)):
+        raise InvalidCommandError(
+            noop("%(name)s must be a datetime with a time zone: use django.utils.timezone."),
+            name=name,
+        )
+    return moment.timestamp()

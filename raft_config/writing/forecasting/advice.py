@@ -1,0 +1,203 @@
+"""Help for writing conditions: the available attributes, and warnings about likely mistakes.
+
+These are warnings, not errors: a missing group may be created tomorrow, and an attribute may really
+be the string "over 65".
+"""
+
+from __future__ import annotations
+
+import difflib
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from contextlib import suppress
+from dataclasses import dataclass, field
+from itertools import chain, islice
+from typing import Any, Final
+
+from django.apps import apps
+from django.conf.locale import LANG_INFO
+from django.core.exceptions import ValidationError
+from django.db import DatabaseError
+from django.utils.translation import gettext as _
+
+from ... import permissions
+from ...conf.loader import site_languages
+from ...core.state import PROTOCOL_VERSION
+from ...exceptions import RaftConfigError
+from ...live.attribute_checks import attribute_names
+from ...live.attributes import ATTRIBUTES, user_model
+from ...live.visitors import is_node_built_in
+from ...node.node import get_node
+from ...schema import Conditional, SchemaError
+from ...schema.conditions import Clause
+from ...schema.conditions.conditional import EXACT, FLAGS, NODE
+from ...schema.conditions.localized import LABELS
+from ...schema.conditions.mistakes import guess_intended_condition, is_pattern
+from ...schema.conditions.operators import (
+    EQUALITIES,
+    OPERATORS,
+    ORDERS,
+    TEXTS,
+    Family,
+    operators_of,
+)
+from ...schema.text import parse_decimal
+from .type_warnings import type_warnings
+
+MAX_WARNINGS: Final = 20
+_USERS_PER_QUERY: Final = 500
+
+
+@dataclass(frozen=True, slots=True)
+class Attribute:
+    """Something that a condition can test about a visitor."""
+
+    name: str
+    label: str
+    operators: tuple[str, ...]
+    choices: Mapping[str, str] = field(default_factory=dict)
+    """The values that it can have, with their labels; empty if they are not known."""
+    can_share: bool = False
+    """Whether a share of it, such as "10 % of" the attribute, makes sense."""
+
+
+def attributes() -> list[Attribute]:
+    """The built-in attributes, then the project's own."""
+    built_in = [name for name in LABELS if name != NODE or is_node_built_in()]
+    own = (attribute_names() or frozenset(ATTRIBUTES)).difference(built_in)
+    available = []
+    for name in built_in:
+        attribute = Attribute(
+            name,
+            label=str(LABELS[name]),
+            operators=operators_of(Family.FLAG) if name in FLAGS else TEXTS,
+            choices=_choices(name),
+            can_share=name == NODE,
+        )
+        available.append(attribute)
+    for name in sorted(own):
+        attribute = Attribute(name, label=name, operators=tuple(OPERATORS), can_share=True)
+        available.append(attribute)
+    return available
+
+
+def _choices(name: str) -> dict[str, str]:
+    names: Any = ()
+    if name == "language":
+        return {code: _(str(label)) for code, label in site_languages().items()}
+    if name == "group" and apps.is_installed("django.contrib.auth"):
+        names = apps.get_model("auth", "Group").objects.values_list("name", flat=True)
+    elif name == "site" and apps.is_installed("django.contrib.sites"):
+        names = apps.get_model("sites", "Site").objects.values_list("domain", flat=True)
+    elif name == NODE and is_node_built_in():
+        with suppress(RaftConfigError):  # etcd does not answer
+            # This lists all members, because none supports the next protocol version yet.
+            names = {get_node().node_id, *get_node().older_members(PROTOCOL_VERSION + 1)}
+    return {known_name: known_name for known_name in sorted(names)}
+
+
+def warnings_about(value: Any, reader: Any = None) -> list[str]:
+    """Return a warning for each part of a condition that is probably a mistake.
+
+    A warning that a user does not exist is given only if `reader` may see users, or is None.
+    """
+    if not isinstance(value, Conditional):
+        return []
+    try:
+        clauses = dict.fromkeys(
+            clause for _text, condition, _value in value.rules for clause in condition.comparisons
+        )
+        known = _known_values(clauses, reader)
+        about_types = list(type_warnings(clauses))
+    except (SchemaError, DatabaseError):  # the write itself reports these
+        return []
+    about_operands = (text for clause in clauses for text in _operand_warnings(clause, known))
+    return list(islice(chain(about_operands, about_types), MAX_WARNINGS))
+
+
+def _known_values(clauses: Collection[Clause], reader: Any) -> dict[str, dict[str, str]]:
+    """Map the attributes in `clauses` to their known values. Only named users are looked up."""
+    tested = {clause.attribute for clause in clauses}
+    known = {name: _choices(name) for name in tested - {"user"}}
+    usernames: list[str] = []
+    for clause in clauses:
+        if clause.attribute == "user":
+            usernames += clause.operands
+    if usernames and user_model() and (reader is None or permissions.sees_users(reader)):
+        spellings = (form for name in usernames for form in (name, name.lower(), name.title()))
+        known["user"] = users_among(spellings)
+    return known
+
+
+def warnings_about_steps(steps: Iterable[tuple[str, str]], reader: Any = None) -> list[str]:
+    """The warnings for the steps of a roll-out, each a condition and its duration."""
+    return warnings_about(Conditional(None, list(steps)), reader)
+
+
+def users_among(names: Iterable[str]) -> dict[str, str]:
+    """The names in `names` that belong to an existing user, each mapped to itself."""
+    model = user_model()
+    username_field = model.USERNAME_FIELD
+    wanted = sorted(set(names))
+    usernames = model._default_manager.values_list(username_field, flat=True)  # noqa: SLF001
+    existing: list[Any] = []
+    for start in range(0, len(wanted), _USERS_PER_QUERY):
+        batch = wanted[start : start + _USERS_PER_QUERY]
+        with suppress(ValidationError, ValueError):  # the username field is not a text field
+            existing += usernames.filter(**{f"{username_field}__in": batch})
+    return {str(username): str(username) for username in existing}
+
+
+def _operand_warnings(clause: Clause, known: Mapping[str, Mapping[str, str]]) -> Iterator[str]:
+    choices = known.get(clause.attribute, {})
+    is_listed = bool(choices) or (clause.attribute in EXACT and clause.attribute in known)
+    for operand in clause.operands:
+        if clause.operator in ORDERS:
+            try:
+                with suppress(ValueError):  # a date or a version
+                    parse_decimal(operand)
+            except ValidationError as error:
+                yield from error.messages
+            continue
+        if clause.operator not in TEXTS or _is_among(clause.attribute, operand, choices):
+            continue
+        meant = guess_intended_condition(clause, operand)
+        if meant or is_pattern(operand):
+            forms = _(
+                "There are no patterns or ranges. Use “starts with”, “ends with”, “contains”, “at "
+                "least” and “at most”, or a network like 10.0.0.0/8."
+            )
+            text = _("“%(condition)s” compares with the text “%(text)s”.")
+            advice = _hint(meant) or f" {forms}"
+            yield text % {"condition": clause, "text": operand} + advice
+            return
+        if is_listed and clause.operator in EQUALITIES:
+            text = _("“%(text)s” is not a known %(attribute)s on this node.")
+            closest = _closest_choice(clause.attribute, operand, choices)
+            yield text % {"text": operand, "attribute": clause.attribute} + _hint(closest)
+
+
+def _hint(meant: str) -> str:
+    return " " + _("Did you mean “%s”?") % meant if meant else ""
+
+
+def _is_among(attribute: str, operand: str, choices: Mapping[str, str]) -> bool:
+    if attribute in EXACT:
+        return operand in choices
+    codes = {choice.casefold() for choice in choices}
+    if attribute == "language":  # "de" includes "de-ch"
+        codes |= {code.partition("-")[0] for code in codes}
+        operand = operand.replace("_", "-")
+    return operand.casefold() in codes
+
+
+def _closest_choice(attribute: str, operand: str, choices: Mapping[str, str]) -> str:
+    spellings = {
+        spelling.casefold(): key for key, label in choices.items() for spelling in (label, key)
+    }
+    if attribute == "language":
+        for code in choices:
+            info = LANG_INFO.get(code, {})
+            for key in ("name", "name_local"):
+                spellings[str(info.get(key, code)).casefold()] = code
+    matches = difflib.get_close_matches(operand.casefold(), spellings, n=1)
+    return spellings[matches[0]] if matches else ""

@@ -1,0 +1,506 @@
+"""Computes the `consequences` of a change, or of cancelling one.
+
+A `trial` computes each setting's timeline twice, with and without the change. The consequences
+describe how the two timelines differ.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Collection, Iterator, Mapping
+from dataclasses import dataclass, replace
+from itertools import chain, islice, pairwise
+from typing import Any
+
+from django.utils.translation import gettext as _
+from django.utils.translation import ngettext
+
+from ..._hooks import hook
+from ...history.forecast import Span, Timeline
+from ...history.temporary_values import were_temporary
+from ...history.timeline_text import (
+    PLAIN,
+    Wording,
+    gaps_in_words,
+    requested_period_in_words,
+)
+from ...live.rollout import Rollout
+from ...live.setting_state import SettingState, is_rule_edit, state_in
+from ...schema.conditions import parse_condition
+from ...schema.conditions.conditional import Condition
+from ...schema.conditions.localized import phrase
+from ...state_machine import CancelSchedule, Command, has_conditions, is_internal
+from .advice import warnings_about, warnings_about_steps
+from .consequences import (
+    Consequence,
+    ConsequenceKind,
+    Effects,
+    cancellation_in_words,
+    muted_warnings,
+    timeline_consequence,
+)
+from .differences import Difference
+from .rule_warnings import (
+    item_warnings,
+    order_warnings,
+    redundancy_warnings,
+    rules_matter,
+    unreadable_rule_warnings,
+    who_keeps_new_value,
+)
+from .trial import Present, Trial, run_trial
+
+_rollout_requirement: Callable[[Rollout, str], str] = hook("rollout_requirement")
+_unwatched_steps: Callable[[Rollout, str], list[str]] = hook("unwatched_steps")
+
+
+def effects_of(
+    command: Command,
+    present: Present,
+    *,
+    kept_conditions: Collection[str] = (),
+    typed_conditions: Collection[str] = (),
+    reader: Any = None,
+    wording: Wording = PLAIN,
+) -> Effects:
+    """Return the effects of `command`, which must use the current names of the settings.
+
+    `kept_conditions` names the settings that get a plain value and keep their conditions.
+    `typed_conditions` names those whose conditions are checked for likely mistakes. A warning that
+    a user does not exist is given only if `reader` may see users, or is None.
+    """
+    names = dict.fromkeys((*command.values, *command.reset, *command.switch))
+    changes = [_Change(command, run_trial(command, name, present), wording) for name in names]
+    was_temporary: Collection[str] = ()
+    permanent = {name: text for name, text in command.values.items() if name not in command.resumes}
+    if permanent and not (command.expires_at or command.nests):
+        was_temporary = were_temporary(permanent, present.temporary_changes)
+    consequences: list[Consequence] = []
+    for change in changes:
+        consequences += change.replacements()
+    if command.makes_schedule:
+        holds = all(change.holds for change in changes)
+        consequences.append(_period_consequence(command, wording, holds=holds))
+    for change in sorted(changes, key=lambda change: change.name):
+        name = change.name
+        consequences += change.rollout_consequences()
+        consequences += change.visitor_warnings(keeps_conditions=name in kept_conditions)
+        if name in typed_conditions:
+            consequences += change.condition_warnings(reader)
+        consequences += change.next_value()
+        overlap_warnings = chain(change.cut_short(), change.dropped_end(), change.overwritten())
+        consequences += islice(overlap_warnings, 1)  # all three describe the same overlap
+        if name in was_temporary and not any(change.dropped_end()):
+            consequences += change.was_temporary()
+        consequences += change.ends_hidden_rollout()
+        consequences += change.scheduled_already()
+        consequences += change.scheduled_earlier()
+        timeline = change.trial.timeline
+        if timeline.plans or change.trial.without.plans:
+            consequence = timeline_consequence(timeline, wording, command.apply_at)
+            consequences.append(replace(consequence, new_span=change.trial.own))
+    differences = [
+        Difference(change.name, change.replaced.text, change.after.text) for change in changes
+    ]
+    return Effects(differences, consequences + muted_warnings(present))
+
+
+def effects_of_cancelling(
+    schedule_id: int, texts: Mapping[str, str | None], present: Present, wording: Wording = PLAIN
+) -> Effects:
+    """Return the effects of cancelling the scheduled change `schedule_id`, which would set `texts`.
+
+    The differences are those that the scheduled change would have made. Cancelling the end of a
+    temporary value changes no value.
+    """
+    consequences: list[Consequence] = []
+    differences = []
+    is_end = False
+    for name, text in sorted(texts.items()):
+        if is_internal(name):  # the record that a scheduled roll-out sets
+            continue
+        trial = run_trial(CancelSchedule("", schedule_id), name, present)
+        cancelled = _find_span(trial.without, schedule_id)
+        start = cancelled.start if cancelled else None
+        # A value without a start is running, so cancelling its end keeps it.
+        kept_text = cancelled.state.text if cancelled and start is None else None
+        is_end = kept_text is not None
+        states_before = {
+            span.schedule_id: previous.state for previous, span in pairwise(trial.without.changes)
+        }
+        old = states_before.get(schedule_id, trial.before)
+        differences.append(Difference(name, kept_text or old.text, kept_text or text))
+        if is_end:
+            change = _Change(Command(""), trial, wording)
+            overlap_warnings = chain(change.not_resumed(schedule_id), change.dropped_end())
+            consequences += islice(overlap_warnings, 1)
+            consequences += change.ends_hidden_rollout()
+        if cancelled and start:
+            consequences += _still_scheduled(cancelled, trial.timeline, wording)
+        consequences.append(timeline_consequence(trial.timeline, wording, start))
+    summary = Consequence(ConsequenceKind.CANCELS, "", cancellation_in_words(keeps=is_end))
+    return Effects(differences, [summary, *consequences, *muted_warnings(present)])
+
+
+def _find_span(timeline: Timeline, schedule_id: int) -> Span | None:
+    """The span of the scheduled change, or of the running temporary value, with this id."""
+    for span in timeline.plans:
+        if span.schedule_id == schedule_id:
+            return span
+    return None
+
+
+def _still_scheduled(cancelled: Span, timeline: Timeline, wording: Wording) -> list[Consequence]:
+    """A warning if another scheduled change sets the cancelled value at the same time."""
+    has_duplicate = any(
+        span.start == cancelled.start and span.state.has_value_of(cancelled.state)
+        for span in timeline.plans
+    )
+    if not has_duplicate:
+        return []
+    text = _("Another scheduled change still sets %(name)s to %(value)s (%(at)s).") % {
+        "name": wording.name(timeline.name),
+        "value": wording.quoted(cancelled.state),
+        "at": wording.time(cancelled.start or 0),
+    }
+    return [Consequence(ConsequenceKind.STILL_SCHEDULED, timeline.name, text)]
+
+
+def _period_consequence(command: Command, wording: Wording, *, holds: bool) -> Consequence:
+    start, end = command.apply_at, command.expires_at
+    if not holds:
+        return Consequence(
+            ConsequenceKind.PERIOD, "", requested_period_in_words(start, end, wording), start
+        )
+    if not end:
+        text = _("In force from %(start)s.")
+    elif start:
+        text = _("In force from %(start)s until %(end)s.")
+    else:
+        text = _("In force at once, until %(end)s.")
+    return Consequence(ConsequenceKind.PERIOD, "", text % wording.period(start, end), start)
+
+
+@dataclass(frozen=True, slots=True)
+class _Change:
+    """The effect of a change on one setting: its state before and after, and its timeline."""
+
+    command: Command
+    trial: Trial
+    wording: Wording
+
+    @property
+    def name(self) -> str:
+        return self.trial.timeline.name
+
+    @property
+    def before(self) -> SettingState:
+        return self.trial.before
+
+    @property
+    def replaced(self) -> SettingState:
+        """The old value to show the author. When a scheduled change is edited, its value."""
+        if self.command.apply_at:
+            for span in self.trial.without.plans:
+                if span.start and span.schedule_id in self.command.replaces:
+                    return span.state
+        return self.before
+
+    @property
+    def after(self) -> SettingState:
+        return self.trial.own.state
+
+    @property
+    def sets_value(self) -> bool:
+        """False if the change only switches the setting off, or resumes it."""
+        return self.name in self.command.values or self.name in self.command.reset
+
+    @property
+    def holds(self) -> bool:
+        """Whether visitors get the value for the whole requested period."""
+        return not (self.after.is_off or self.trial.timeline.gaps(self.trial.own))
+
+    def _consequence(self, kind: ConsequenceKind, text: str, **facts: object) -> Consequence:
+        return Consequence(kind, self.name, text % {"name": self.wording.name(self.name), **facts})
+
+    def _span_consequence(self, kind: ConsequenceKind, text: str, span: Span) -> Consequence:
+        value = self.wording.in_sentence(span.state)
+        at = self.wording.time(span.start or 0)
+        consequence = self._consequence(kind, text, value=value, at=at)
+        return replace(
+            consequence,
+            at=span.start,
+            then=None if kind is ConsequenceKind.END_DROPPED else span.state,
+        )
+
+    def replacements(self) -> Iterator[Consequence]:
+        """Report the scheduled changes and the temporary values that the change replaces."""
+        wording = self.wording
+        for span in self.trial.without.plans:
+            if span.schedule_id in self.command.replaces:
+                facts = {"name": wording.name(span.state.name), "value": wording.quoted(span.state)}
+                text = _("Replaces the scheduled change of %(name)s to %(value)s.") % facts
+                period = requested_period_in_words(span.start, span.until, wording)
+                yield Consequence(ConsequenceKind.CANCELS, self.name, f"{text} {period}")
+
+    def rollout_consequences(self) -> Iterator[Consequence]:
+        """Report a roll-out that the change starts, alters, interrupts or ends."""
+        old, new = self.before.rollout, self.after.rollout
+        if new and self.after.is_off:
+            yield self._consequence(
+                ConsequenceKind.HIDDEN, _("The roll-out of %(name)s waits until it is resumed.")
+            )
+        elif is_rule_edit(self.before, self.after):
+            text = _("The roll-out of %(name)s keeps its step, its visitors and its counts.")
+            yield self._consequence(ConsequenceKind.ROLLOUT, text)
+        elif new and (new != old or self.before.is_off):
+            yield from self._describe_steps(new)
+        if new or not old:
+            return
+        if self.trial.own.until:
+            text = _("The roll-out of %(name)s and its guard stop until this change ends.")
+            yield self._consequence(ConsequenceKind.ROLLOUT_ENDED, text)
+        elif old.is_finished_by(self.after.value_text):
+            yield self._consequence(
+                ConsequenceKind.ROLLOUT, _("The roll-out of %(name)s is finished.")
+            )
+        else:
+            yield self._ends_rollout()
+
+    def _ends_rollout(self) -> Consequence:
+        name = self.wording.name(self.name)
+        text = _("This change ends the roll-out of %s, and its guard.") % name
+        if rollout := self.before.lasting.rollout:
+            text = f"{text} {who_keeps_new_value(rollout, self.after)}".strip()
+        return Consequence(ConsequenceKind.ROLLOUT_ENDED, self.name, text)
+
+    def _describe_steps(self, rollout: Rollout) -> Iterator[Consequence]:
+        final = state_in(self.name, rollout.value)
+        if rollout.is_paused:
+            text = _(
+                "The roll-out of %(name)s is paused: %(steps)s. Then everybody gets %(value)s."
+            )
+        else:
+            text = _("The roll-out of %(name)s: %(steps)s. Then everybody gets %(value)s.")
+        if any(repr(value) != repr(final.value) for _condition, value in self.after.cases):
+            text += " " + _("Conditions that give other values stay, and come first.")
+        remaining_steps = rollout.steps[rollout.step :]
+        listed = (
+            f"{phrase(parse_condition(step.condition))} ({step.duration})"
+            for step in remaining_steps
+        )
+        facts = {"steps": ", ".join(listed), "value": self.wording.quoted(final)}
+        consequence = self._consequence(ConsequenceKind.ROLLOUT, text, **facts)
+        requirement = _rollout_requirement(rollout, self.after.value_text or "")
+        yield replace(consequence, text=f"{consequence.text} {requirement}".strip(), then=final)
+        for gap in _unwatched_steps(rollout, self.after.value_text or ""):
+            yield Consequence(ConsequenceKind.UNGUARDED, self.name, gap)
+
+    def visitor_warnings(self, *, keeps_conditions: bool) -> Iterator[Consequence]:
+        """Warn about the new value's rules and items, and about visitors who won't get it."""
+        edits_rollout = is_rule_edit(self.before, self.after)
+        is_step = self.after.rollout and not (self.after.is_off or edits_rollout)
+        if not self.sets_value or is_step:
+            return
+        for text in item_warnings(self.after, self.wording):
+            yield Consequence(ConsequenceKind.DOUBTFUL_ITEM, self.name, text)
+        # A rule that is added during a roll-out lets somebody in, or keeps them out.
+        exceptions = self._added_conditions() if edits_rollout else []
+        for text in order_warnings(self.name, self.after.conditional, self.wording, exceptions):
+            yield Consequence(ConsequenceKind.DOUBTFUL_CONDITION, self.name, text)
+        if edits_rollout:  # a rule that makes no difference now may do so in a later step
+            return
+        for text in redundancy_warnings(self.name, self.after.conditional, self.wording):
+            yield Consequence(ConsequenceKind.REDUNDANT_RULE, self.name, text)
+        for text in unreadable_rule_warnings(self.replaced, self.after, self.wording):
+            yield Consequence(ConsequenceKind.DOUBTFUL_CONDITION, self.name, text)
+        if self._drops_unreadable_rules:
+            text = _(
+                "The stored value of %(name)s cannot be read, so the new one does not keep its "
+                "rules. Set them again if you need them."
+            )
+            yield self._consequence(ConsequenceKind.DOUBTFUL_CONDITION, text)
+        keeps_conditions = keeps_conditions and rules_matter(self.after.conditional)
+        if self.name in self.command.switch:
+            return
+        if self.after.is_off:
+            text = _("%(name)s stays switched off for everybody until it is resumed.")
+            yield self._consequence(ConsequenceKind.HIDDEN, text)
+        elif keeps_conditions:
+            text = _("%(name)s keeps its conditions, so some visitors get another value.")
+            if self.after.value is not True:
+                text += " " + _("To stop that, switch it off for everybody.")
+            yield self._consequence(ConsequenceKind.CONDITIONS_KEPT, text)
+
+    @property
+    def _drops_unreadable_rules(self) -> bool:
+        had_rules = has_conditions(self.before.value_text or "")
+        is_plain_value = self.name in self.command.values and not self.after.conditional
+        return had_rules and is_plain_value and bool(self.before.problem) and not self.before.cases
+
+    def _added_conditions(self) -> list[Condition]:
+        earlier = {text for text, _value in self.before.cases}
+        return [parse_condition(text) for text, _value in self.after.cases if text not in earlier]
+
+    def condition_warnings(self, reader: Any) -> Iterator[Consequence]:
+        """Warnings about likely mistakes in the conditions, or in the steps of a roll-out."""
+        rollout = self.after.rollout
+        if rollout and not is_rule_edit(self.before, self.after):
+            steps = [(step.condition, step.duration) for step in rollout.steps[rollout.step :]]
+            warnings = warnings_about_steps(steps, reader)
+        else:
+            warnings = warnings_about(self.after.conditional, reader)
+        for warning in warnings:
+            yield Consequence(ConsequenceKind.DOUBTFUL_CONDITION, self.name, warning)
+
+    def next_value(self) -> Iterator[Consequence]:
+        """Report the value that is restored next, or a scheduled value hidden by a switch-off."""
+        later = self.trial.timeline.after(self.trial.own)
+        if not later:
+            return
+        span = later[0]
+        if not span.is_return and self.after.is_off:
+            text = _(
+                "A scheduled change sets %(name)s to %(value)s (%(at)s). Visitors get that only "
+                "once it is resumed."
+            )
+            yield self._span_consequence(ConsequenceKind.HIDDEN, text, span)
+        elif span.is_return and not self.command.expires_at:
+            text = _("%(name)s is temporary, and goes back to %(value)s (%(at)s).")
+            yield self._span_consequence(ConsequenceKind.RETURNS, text, span)
+        elif span.is_return:
+            if len(self.command.values) == 1:
+                text = _("Then back to %(value)s.")
+            else:
+                text = _("Then %(name)s goes back to %(value)s.")
+            yield self._span_consequence(ConsequenceKind.RETURNS, text, span)
+
+    def overwritten(self) -> Iterator[Consequence]:
+        """Warn of scheduled changes that will replace the new value.
+
+        A temporary value that only interrupts a permanent one does not count, unless it interrupts
+        a roll-out.
+        """
+        own = self.trial.own
+        rollout = self.after.rollout
+        if self.after.is_off:
+            return
+        later = self.trial.timeline.after(own)
+        for span in later:
+            if not span.schedule_id:
+                continue
+            text = _("Another scheduled change sets %(name)s to %(value)s (%(at)s).")
+            if own.until:
+                is_replaced = not span.interrupts and (span.start or 0) < own.until
+            elif not span.until:
+                is_replaced = True
+                if rollout:
+                    text += " " + _("That ends the roll-out, if it is still under way.")
+            elif rollout and later[-1].state.rollout:
+                is_replaced = True
+                text += " " + _("That interrupts the roll-out, which goes on afterwards.")
+            else:
+                is_replaced = False
+            if is_replaced:
+                yield self._span_consequence(ConsequenceKind.OVERWRITTEN, text, span)
+
+    @property
+    def _dropped_ends(self) -> list[Span]:
+        """The ends of temporary values that no longer happen because this change is permanent."""
+        if self.command.expires_at or self.name in self.command.resumes:
+            return []
+        remaining = {span.start for span in self.trial.timeline.changes if span.is_return}
+        dropped = []
+        for temporary, end in pairwise(self.trial.without.changes):
+            if not end.is_return or end.start in remaining or end.start == self.trial.own.start:
+                continue
+            if temporary.state.value_text != end.state.value_text:
+                dropped.append(end)
+        return dropped
+
+    def dropped_end(self) -> Iterator[Consequence]:
+        """Warn if the setting no longer returns to the value that it would have had in the end."""
+        ends = self._dropped_ends
+        if ends and not ends[-1].state.has_value_of(self.after):
+            text = _("%(name)s no longer goes back to %(value)s (%(at)s).")
+            yield self._span_consequence(ConsequenceKind.END_DROPPED, text, ends[-1])
+
+    def ends_hidden_rollout(self) -> Iterator[Consequence]:
+        """Warn if a roll-out that a temporary value has interrupted will no longer continue."""
+        would_return = any(span.state.rollout for span in self.trial.without.changes)
+        returns = any(span.state.rollout for span in self.trial.timeline.changes)
+        if would_return and not (returns or self.before.rollout):
+            yield self._ends_rollout()
+
+    def cut_short(self) -> Iterator[Consequence]:
+        """Warn if the change shortens the requested period of a value, including its own value."""
+        if not self.sets_value:
+            return
+        clashes = list(self.trial.clashes(self.command.replaces))
+        if not clashes:
+            return
+        text = gaps_in_words(clashes[0].span, clashes[0].gaps, self.wording)
+        more = len(clashes) - 1
+        if more:
+            others = ngettext(
+                "%d other scheduled value is shortened too.",
+                "%d other scheduled values are shortened too.",
+                more,
+            )
+            text += " " + others % more
+        yield Consequence(ConsequenceKind.CUT_SHORT, self.name, text, clashes=clashes)
+
+    def scheduled_already(self) -> Iterator[Consequence]:
+        """Warn if an equal change is already scheduled for the same times, and not overridden."""
+        times = self.command.apply_at, self.command.expires_at
+        if self.command.apply_at is None or self.after.rollout:
+            return
+        rival = None
+        for span in self.trial.without.plans:
+            if (span.start, span.until) == times and span.schedule_id not in self.command.replaces:
+                rival = span  # of two changes with the same times, the later one wins
+        if rival is None or not rival.state.has_value_of(self.after):
+            return
+        if self.trial.timeline.has_spans_of(self.trial.without):
+            text = _("The same change of %(name)s is scheduled already.")
+            yield self._consequence(ConsequenceKind.STILL_SCHEDULED, text)
+
+    def scheduled_earlier(self) -> Iterator[Consequence]:
+        """Warn if an earlier scheduled change gives the same value for the whole period."""
+        start = self.command.apply_at
+        if start is None or not self.before.has_value_of(self.after):
+            return
+        earlier = None
+        for span in self.trial.timeline.plans:
+            if span.start and span.start < start < (span.until or math.inf):
+                earlier = span  # the last one to start is in force
+        if earlier is None or not earlier.state.has_value_of(self.after):
+            return
+        if (earlier.until or math.inf) < (self.command.expires_at or math.inf):
+            return
+        if not self.trial.timeline.has_spans_of(self.trial.without):
+            return
+        if any(self.cut_short()):
+            return  # while the setting is switched off, the timelines above do not show that
+        text = _(
+            "This change of %(name)s makes no difference: an earlier scheduled change already "
+            "sets it to %(value)s (%(at)s)."
+        )
+        warning = self._span_consequence(ConsequenceKind.REDUNDANT_CHANGE, text, earlier)
+        yield replace(warning, earlier_schedule_id=earlier.schedule_id)
+
+    def not_resumed(self, kept_id: int) -> Iterator[Consequence]:
+        """Warn of interrupted values that won't continue because another becomes permanent."""
+        for interrupted in self.trial.without.waiting:
+            if interrupted.schedule_id == kept_id:
+                continue
+            if gaps := self.trial.timeline.gaps(interrupted):
+                text = gaps_in_words(interrupted, gaps, self.wording)
+                yield Consequence(ConsequenceKind.CUT_SHORT, self.name, text)
+
+    def was_temporary(self) -> Iterator[Consequence]:
+        if not self.before.has_value_of(self.after):
+            text = _(
+                "The last time that %(name)s had this value, it was temporary. Now it is permanent."
+            )
+            yield self._consequence(ConsequenceKind.WAS_TEMPORARY, text)

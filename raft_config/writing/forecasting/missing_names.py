@@ -1,0 +1,95 @@
+"""Finds stored rules that name a group, a user or an attribute that does not exist (any more).
+
+Rules use names instead of ids, because ids differ between nodes. So after a group is renamed, its
+members lose the flag, and nothing else would report that.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import suppress
+from typing import Any, Final
+
+from django.apps import apps
+from django.db import DatabaseError
+from django.utils.translation import gettext as _
+
+from ... import permissions
+from ...exceptions import ConfigurationError, SchemaError
+from ...live.attribute_checks import attribute_names
+from ...live.attributes import ATTRIBUTES
+from ...schema import Conditional, shorten
+from ...schema.conditions.conditional import EXACT, SHARE, WAFFLE_COOKIE
+from ...schema.conditions.operators import EQUALITIES
+from .advice import users_among
+
+MAX_NAMED: Final = 5
+MAX_LENGTH: Final = 60
+_OWN: Final = "attribute"
+
+
+def missing_names(values: Mapping[str, Conditional], reader: Any = None) -> dict[str, list[str]]:
+    """Map each setting whose rules use missing names to sentences that list those names.
+
+    Users are looked up only if `reader` may see users, or is None.
+    """
+    used = {setting: _names_by_kind(value) for setting, value in values.items()}
+    missing: dict[str, set[str]] = {}
+    for kind in ("group", "user", _OWN):
+        names = {name for by_kind in used.values() for name in by_kind.get(kind, ())}
+        if not names:
+            continue
+        if kind == "user" and reader is not None and not permissions.sees_users(reader):
+            continue
+        with suppress(DatabaseError, ConfigurationError):  # other checks report these
+            missing[kind] = names.difference(_existing(kind, names))
+
+    sentences: dict[str, list[str]] = {}
+    for setting, by_kind in used.items():
+        for kind, absent in missing.items():
+            listed = [name for name in by_kind.get(kind, ()) if name in absent]
+            if listed:
+                sentences.setdefault(setting, []).append(_sentence(kind, listed))
+    return sentences
+
+
+def _names_by_kind(value: Conditional) -> dict[str, list[str]]:
+    """The distinct names that the rules use, in the order of their first use."""
+    by_kind: dict[str, list[str]] = {}
+    for kind, name in dict.fromkeys(_names_in(value)):
+        by_kind.setdefault(kind, []).append(name)
+    return by_kind
+
+
+def _names_in(value: Conditional) -> Iterator[tuple[str, str]]:
+    with suppress(SchemaError):  # the value was written by a later release
+        for _text, condition, _value in value.rules:
+            for clause in condition.comparisons:
+                if clause.attribute in EXACT and clause.operator in EQUALITIES:
+                    yield from ((clause.attribute, name) for name in clause.operands)
+        own = value.attributes.difference(ATTRIBUTES, (SHARE, WAFFLE_COOKIE))
+        yield from ((_OWN, name) for name in sorted(own))
+
+
+def _existing(kind: str, names: set[str]) -> Iterable[str]:
+    """Names of this kind that exist, possibly more than `names`. If unknown, all of `names`."""
+    if not apps.is_installed("django.contrib.auth"):
+        return names
+    if kind == _OWN:
+        return attribute_names() or names
+    if kind == "user":
+        return users_among(names)
+    groups: Iterable[str] = apps.get_model("auth", "Group").objects.values_list("name", flat=True)
+    return groups
+
+
+def _sentence(kind: str, names: list[str]) -> str:
+    texts = {
+        "group": _("Its rules name groups that do not exist on this site: %s."),
+        "user": _("Its rules name users who do not exist on this site: %s."),
+        _OWN: _("Its rules name attributes that visitors do not have: %s."),
+    }
+    quoted = [_("“%s”") % shorten(name, MAX_LENGTH) for name in names[:MAX_NAMED]]
+    if len(names) > MAX_NAMED:
+        quoted.append("…")
+    return texts[kind] % ", ".join(quoted)

@@ -1,0 +1,144 @@
+"""Warnings about rules that may have no effect, and about list items of an unexpected type.
+
+The usual mistake is to turn a flag on and to add "Beta testers: on", which gives it to everybody.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from itertools import islice
+from typing import Any, Final
+
+from django.utils.translation import gettext as _
+
+from ...history.timeline_text import Wording
+from ...live.rollout import Rollout
+from ...live.setting_state import SettingState, state_in
+from ...schema import Conditional, setting_of, shorten
+from ...schema.conditions import parse_condition
+from ...schema.conditions.conditional import Condition
+from ...schema.conditions.localized import audience, joined
+from ...schema.conditions.named_users import overridden_rules
+from ...schema.conditions.redundancy import redundant_rules
+from ...schema.stored_values import rule_problems
+from ...schema.strict_json import UnreadableValue
+
+MAX_WARNINGS: Final = 5
+MAX_QUOTED: Final = 60
+MAX_AUDIENCES: Final = 200
+"""How many characters a list of audiences may take in the comment of a change."""
+
+
+def order_warnings(
+    name: str, value: Any, wording: Wording, exceptions: Collection[Condition] = ()
+) -> list[str]:
+    """Warn of each rule for named users, or in `exceptions`, that an earlier rule can override."""
+    if not isinstance(value, Conditional):
+        return []
+    warnings = []
+    for rule, earlier in islice(overridden_rules(value, exceptions), MAX_WARNINGS):
+        text = _(
+            "%(name)s: the earlier rule for %(earlier)s can override the rule for %(who)s, because "
+            "the first rule that holds decides. To prevent that, move the rule for %(who)s up."
+        )
+        facts = {
+            "name": wording.name(name),
+            "who": shorten(audience(rule), MAX_QUOTED),
+            "earlier": shorten(audience(earlier), MAX_QUOTED),
+        }
+        warnings.append(text % facts)
+    return warnings
+
+
+def redundancy_warnings(name: str, value: Any, wording: Wording) -> list[str]:
+    """A sentence for each rule of this value that could be removed without any effect."""
+    setting = setting_of(name)
+    if setting is None or not isinstance(value, Conditional):
+        return []
+    facts = {"name": wording.name(name), "value": wording.value(setting, value.value)}
+    overridden = dict(overridden_rules(value))
+    warnings = []
+    for rule, later in list(redundant_rules(value).items())[:MAX_WARNINGS]:
+        if rule in overridden:  # it should be moved, not removed: see `order_warnings`
+            continue
+        facts["who"] = shorten(audience(rule), MAX_QUOTED)
+        if later:
+            facts["later"] = shorten(audience(later), MAX_QUOTED)
+            text = _(
+                "%(name)s: the rule for %(who)s makes no difference, because the rule for "
+                "%(later)s gives the same value."
+            )
+        else:
+            text = _(
+                "%(name)s: the rule for %(who)s makes no difference, because it is %(value)s "
+                "for everybody else too."
+            )
+        warnings.append(text % facts)
+    return warnings
+
+
+def item_warnings(state: SettingState, wording: Wording) -> list[str]:
+    """Warn of list items whose type differs from that of the default's items.
+
+    A list without a declared type accepts any item, but "17" is not 17 to the site's code.
+    """
+    setting = state.setting
+    if setting is None or setting.kind_name != "list" or setting.is_secret:
+        return []
+    lists = [state.value, *(value for _condition, value in state.cases)]
+    mismatched: list[Any] = []
+    for items in lists:
+        if not isinstance(items, UnreadableValue):
+            mismatched += setting.items.mistyped_items(items or ())
+    if not mismatched:
+        return []
+    text = _("%(name)s: the default has items of type %(kind)s, but these are not: %(items)s.")
+    facts = {
+        "name": wording.name(state.name),
+        "kind": setting.items.kind,
+        "items": wording.value(setting, mismatched),
+    }
+    return [text % facts]
+
+
+def unreadable_rule_warnings(
+    before: SettingState, after: SettingState, wording: Wording
+) -> list[str]:
+    """Name each rule that this release cannot read, whether the change keeps it or removes it."""
+    name = wording.name(after.name)
+    warnings = [f"{name}: {problem}" for problem in rule_problems(after.given)]
+    remaining = {condition for condition, _value in after.cases}
+    for condition, _value in before.unreadable_rules:
+        if condition not in remaining:
+            text = _(
+                "%(name)s loses the rule “%(condition)s”, which another release may be able to "
+                "read."
+            )
+            warnings.append(text % {"name": name, "condition": shorten(condition, MAX_QUOTED)})
+    return warnings[:MAX_WARNINGS]
+
+
+def who_keeps_new_value(rollout: Rollout, state: SettingState) -> str:
+    """A sentence on who gets the roll-out's value in the `state` after it; "" if nobody does."""
+    new = state_in(state.name, rollout.value)
+    if state.is_off or state.problem or new.problem:
+        return ""
+    audiences = []
+    for condition, value in state.cases:
+        if repr(value) == repr(new.value):  # compare reprs, because True == 1
+            audiences.append(shorten(audience(parse_condition(condition)), MAX_QUOTED))
+    if repr(state.value) == repr(new.value):
+        if len(audiences) == len(state.cases):
+            return _("Everybody gets the new value, without a guard.")
+        audiences.append(_("visitors who match no rule"))
+    if not audiences:
+        return ""
+    if state.setting and state.setting.is_secret:  # its rules are masked too
+        audiences = [_("some visitors")]
+    text = _("The new value stays, without a guard, for %(condition)s.")
+    return text % {"condition": shorten(joined(audiences), MAX_AUDIENCES)}
+
+
+def rules_matter(value: Any) -> bool:
+    """Whether some visitors get a different value from everybody else."""
+    return isinstance(value, Conditional) and len(redundant_rules(value)) < len(value.cases)

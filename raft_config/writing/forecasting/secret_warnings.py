@@ -1,0 +1,66 @@
+"""Warnings about mistakes in a secret, which nobody could see behind its mask.
+
+The value is always stored as it was given: a password may really end with a space.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from typing import Any
+
+from django.utils.translation import gettext as _
+
+from ...history.timeline_text import Wording
+from ...live.setting_state import state_in
+from ...schema import Conditional, for_everybody
+from .consequences import Consequence, ConsequenceKind
+from .differences import Difference
+
+
+def secret_warnings(
+    secrets: Mapping[str, Any], differences: Iterable[Difference], wording: Wording
+) -> Iterator[Consequence]:
+    """At most one warning for each of `secrets`, which has the new values in plain text."""
+    for name, old_text, _new_text in differences:
+        if name not in secrets:
+            continue
+        text = _space_warning(secrets[name])
+        if _is_empty(secrets[name]):
+            old = state_in(name, old_text)
+            if old.problem or not _is_empty(old.value):
+                text = _("This change empties the secret %s.")
+        if text:
+            yield Consequence(ConsequenceKind.DOUBTFUL_SECRET, name, text % wording.name(name))
+
+
+def is_doubtful(secret: Any) -> bool:
+    """Whether this new value may get a warning. It needs no query."""
+    return _is_empty(secret) or bool(_space_warning(secret))
+
+
+def _is_empty(secret: Any) -> bool:
+    return for_everybody(secret) in (None, "", [], {})
+
+
+def _space_warning(secret: Any) -> str:
+    values = [for_everybody(secret)]
+    if isinstance(secret, Conditional):
+        values += [value for _condition, value in secret.cases]
+    for value in values:
+        if not isinstance(value, str):
+            continue
+        if value.isspace():
+            return _("The secret given for %s has only spaces or line breaks. Enter it again.")
+        if _has_outer_space(value):
+            return _(
+                "The secret given for %s begins or ends with a space or a line break. "
+                "If that is a mistake, enter it again."
+            )
+    return ""
+
+
+def _has_outer_space(value: str) -> bool:
+    stripped = value.strip()
+    if "\n" in stripped:  # several lines, such as a PEM key, usually end with a line break
+        return stripped != value.rstrip("\r\n")
+    return stripped != value

@@ -1,0 +1,233 @@
+"""A dry run: applies a change, and then everything scheduled, to a copy of the state."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Collection, Iterator, Mapping
+from contextlib import suppress
+from dataclasses import replace
+from functools import cached_property
+from itertools import takewhile
+from typing import NamedTuple, TypeVar
+
+from django.db import Error as DatabaseFailure
+
+from ..._hooks import hook
+from ...history import records, temporary_values
+from ...history.forecast import Span, Timeline, machine_state_of, timeline_in
+from ...live.setting_state import SettingState, setting_state_of, state_in
+from ...node.node import Node, get_node
+from ...schema import resolve
+from ...state_machine import (
+    CancelSchedule,
+    ChangePart,
+    Command,
+    Origin,
+    Pending,
+    Plan,
+    State,
+    Value,
+    apply,
+    read_scheduled,
+)
+from ...storage import stored_settings
+
+T = TypeVar("T")
+
+_is_muted: Callable[[Node], bool] = hook("is_muted")
+
+
+def is_node_muted() -> bool:
+    """Whether this node has notification targets, but is muted."""
+    node = get_node()
+    if not node.config.notify:
+        return False
+    with suppress(DatabaseFailure):  # the write itself reports the failure
+        return _is_muted(node)
+    return False
+
+
+class Present:
+    """This node's current values and schedule. Read once, and shared by any number of trials."""
+
+    def __init__(self, stored: Mapping[str, Value] | None = None) -> None:
+        if stored is None:
+            _identity, stored = stored_settings(records.database())
+        self.values = {**stored, **resolve(stored)}
+        """The stored values. Renamed settings are also listed under their current names."""
+        rows = records.load_schedule(stored)
+        self.schedule = [row for row in rows if not isinstance(read_scheduled(row), ChangePart)]
+
+    @classmethod
+    def of(cls, state: State) -> Present:
+        """Build a `Present` from `state` instead of this node's current state."""
+        present = cls(state.values)
+        rows = (replace(row, values=state.still_wanted(row)) for row in state.scheduled.values())
+        present.schedule = [row for row in rows if row.values]
+        present.whole = state
+        return present
+
+    @cached_property
+    def temporary_changes(self) -> list[Plan]:
+        return temporary_values.temporary_changes()
+
+    @cached_property
+    def is_muted(self) -> bool:
+        return is_node_muted()
+
+    @cached_property
+    def whole(self) -> State:
+        """The state including the ends that no longer apply, which an undo may resume."""
+        return records.whole_state()
+
+    def setting_state_of(self, name: str) -> SettingState:
+        """A setting with its schedule."""
+        return setting_state_of(name, self.values, self._pending.get(name, ()))
+
+    def has_conditions_of(self, name: str, text: str) -> bool:
+        """Whether `text` has conditions, all of which the setting has now or after an expiry."""
+        cases = state_in(name, text).cases
+        if not cases:
+            return False
+        state = self.setting_state_of(name)
+        return all(case in (*state.cases, *state.lasting.cases) for case in cases)
+
+    @cached_property
+    def _pending(self) -> dict[str, list[Pending]]:
+        by_name = defaultdict(list)
+        for row in self.schedule:
+            for name in row.values:
+                by_name[name].append(read_scheduled(row))
+        return by_name
+
+
+class Clash(NamedTuple):
+    """A scheduled or temporary value that is not in force for its whole requested period.
+
+    It is either the value of the change that is being tried (`is_own`), or one that this change
+    cuts short.
+    """
+
+    span: Span
+    gaps: list[Span]
+    """The spans in which the setting has another value instead."""
+    is_own: bool
+    rivals: frozenset[int]
+    """The ids of the scheduled changes whose removal would resolve the clash."""
+
+
+class Trial(NamedTuple):
+    """The future of one setting, with a change and without it."""
+
+    timeline: Timeline
+    without: Timeline
+    own: Span
+    """The value that the change gives the setting."""
+    before: SettingState
+    """The state of the setting just before the change takes effect."""
+    schedule_id: int
+    """The schedule id that the change gets in the trial, if it schedules anything."""
+
+    def clashes(self, replaced: Collection[int]) -> Iterator[Clash]:
+        """Yield a clash if the change's own value has gaps, and one per value that it shortens."""
+        own = self.own
+        has_period = own.schedule_id == self.schedule_id and (own.start or own.until)
+        own_gaps = self.timeline.gaps(own) if has_period else []
+        if own_gaps:
+            rivals = frozenset(gap.schedule_id for gap in own_gaps if gap.schedule_id)
+            yield Clash(own, own_gaps, is_own=True, rivals=rivals)
+        for other in self.without.plans:
+            if self._corrects(other) or other.schedule_id in replaced:
+                continue
+            gaps = self.timeline.gaps(other)
+            gaps_before = self.without.gaps(other)
+            if _time_lost(other, gaps) > _time_lost(other, gaps_before):
+                rivals = frozenset([other.schedule_id] if other.start else [])
+                yield Clash(other, gaps, is_own=False, rivals=rivals)
+
+    def _corrects(self, other: Span) -> bool:
+        """Whether the change replaces the running value `other` at once, which is not a clash."""
+        own = self.own
+        if own.start is not None or other.start is not None:
+            return False
+        if not own.until or own.state.has_value_of(other.state):
+            return True
+        # A different temporary value corrects only the value in force, and must last as long.
+        is_in_force = other is self.without.changes[0]
+        return is_in_force and own.until >= (other.until or 0)
+
+
+def _time_lost(span: Span, gaps: list[Span]) -> float:
+    """The time that `span` loses to `gaps`. Use the result only for comparisons.
+
+    A gap that starts now is counted from the epoch. For a permanent value, the gaps are counted.
+    """
+    if span.until is None:
+        return len(gaps)
+    durations = []
+    for gap in gaps:
+        start = gap.start or 0
+        end = gap.end or span.until
+        durations.append(end - start)
+    return round(sum(durations), 3)
+
+
+def state_about(name: str, state: State) -> State:
+    """The part of a state that is about one setting."""
+    rows = {}
+    for schedule_id, row in state.scheduled.items():
+        if name in row.values and row.note.origin != Origin.PART:
+            rows[schedule_id] = replace(row, values=_only(name, row.values))
+    return State(_only(name, state.values), scheduled=rows)
+
+
+def run_trial(command: Command | CancelSchedule, name: str, present: Present) -> Trial:
+    """Run a trial of the part of `command` that affects the setting `name`."""
+    state = machine_state_of(present.setting_state_of(name))
+    now = get_node().clock()
+    without = timeline_in(state, name, now)
+    enclosed_ids: tuple[int, ...] = ()
+    if isinstance(command, Command):
+        if name in command.resumes or name in command.returns:
+            state = state_about(name, present.whole)  # includes the ends that no longer apply
+        command = _command_about(name, command, state)
+        enclosed_ids = command.encloses
+
+    index = 1 + max([state.index_of(name), *state.scheduled, *enclosed_ids])
+    lasting_text = state.lasting_text(name)
+    changes = apply(state, command, index)
+    state.apply_changes("", index, changes)
+    timeline = timeline_in(state, name, now)
+
+    # A change that is neither scheduled nor temporary has no span of its own, so use the first.
+    own = next((span for span in timeline.plans if span.schedule_id == index), timeline.changes[0])
+    if own.start:
+        earlier = takewhile(lambda span: span is not own, timeline.changes)
+        started = [span for span in earlier if (span.start or 0) <= own.start]
+        before = started[-1].state
+    elif isinstance(command, Command) and command.nests and not changes.values:
+        # The command changes an interrupted value, or the permanent value that is restored last.
+        replaced = [span for span in without.waiting if span.schedule_id in command.replaces]
+        before = replaced[0].state if replaced else state_in(name, lasting_text)
+        new_state = state_in(name, command.values.get(name))
+        own = Span(None, None, new_state, schedule_id=index, until=command.expires_at)
+    else:
+        before = without.changes[0].state
+    return Trial(timeline, without, own, before, index)
+
+
+def _command_about(name: str, command: Command, state: State) -> Command:
+    """The part of `command` that is about one setting, whose rows are those in `state`."""
+    return replace(
+        command,
+        values=_only(name, command.values),
+        reset=(name,) if name in command.reset else (),
+        switch=_only(name, command.switch),
+        replaces=tuple(state.scheduled.keys() & command.replaces),
+        resumes=_only(name, command.resumes),
+        returns=_only(name, command.returns),
+    )
+
+
+def _only(name: str, by_name: Mapping[str, T]) -> dict[str, T]:
+    return {name: by_name[name]} if name in by_name else {}

@@ -1,0 +1,1 @@
+"""Plans a change: `plan` defines the `ChangePlan`, and each other module prepares one kind."""

@@ -1,0 +1,171 @@
+"""Edits the rules of a setting while its roll-out goes on.
+
+    customer is 7: off      another rule: it can be added, changed and removed
+    staff: on               the roll-out's own rules, which always come last
+    10 %: on
+
+The edit is stored with the same roll-out, so the step and the guard's counts stay. It is also made
+in the value that a take-back restores.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from typing import Any, Final
+
+from ...conf import get_config
+from ...exceptions import InvalidCommandError, noop
+from ...live.attribute_checks import check_attributes
+from ...live.rollout import Rollout, finished, widened
+from ...live.setting_state import SettingState, state_in
+from ...models import MAX_COMMENT_CHARACTERS
+from ...schema import Conditional
+from ...schema.conditions import parse_condition
+from ...schema.conditions.checks import is_within
+from ...state_machine import Command, encode_command
+from ..building.command_builder import encoded
+from ..building.unknown_parts import unreadable_rules_error
+from .plan import ChangePlan
+
+Case = tuple[str, Any]
+"""A rule: its condition and its value."""
+
+_ENTRY_OVERHEAD_BYTES: Final = 4 * MAX_COMMENT_CHARACTERS + 2000
+"""The space reserved in an entry for everything but the value: the comment and the names."""
+
+
+@dataclass(frozen=True)
+class RolloutRules:
+    """The rules of a setting in a roll-out, divided into the roll-out's own and the others."""
+
+    state: SettingState
+    rollout: Rollout
+    new_value: Any
+    own: Sequence[Case]
+    other: Sequence[Case]
+    absorbed: Sequence[Case]
+    """The rules that a step has taken over, as "50 %" does with "10 %". A take-back has them."""
+
+    @classmethod
+    def of(cls, state: SettingState) -> RolloutRules | None:
+        """None unless the setting has a roll-out, and its value is readable and permanent."""
+        rollout = state.rollout
+        if rollout is None or state.conditional is None or state.end:
+            return None
+        new_value = state_in(state.name, rollout.value).value
+        steps = {step.condition for step in rollout.steps[: rollout.step + 1]}
+        # A share from before the roll-out counts as its own, because later steps will widen it.
+        last_cases = _last_cases_with(new_value, state.cases)
+        own = [(text, value) for text, value in last_cases if text in steps or _has_share(text)]
+        other = _without(state.cases, own)
+        absorbed = _without(state_in(state.name, rollout.before).cases, other)
+        return cls(state, rollout, new_value, own, other, absorbed)
+
+    def other_rules_in(self, edited: Conditional) -> list[Case] | None:
+        """The other rules of an edited value; None if the roll-out cannot go on with that value."""
+        if repr(edited.value) != repr(self.state.value):
+            return None
+        if _without(self.own, edited.cases):
+            return None
+        other = _without(edited.cases, self.own)
+        return other if self._keeps_visitors(other) else None
+
+    def _keeps_visitors(self, other: Sequence[Case]) -> bool:
+        """Whether the roll-out reaches the same visitors after these `other` rules.
+
+        Shares add up, so a change to any share moves the shares that follow it. And the next step
+        would absorb a share of the new value, unless a rule with another value follows that share.
+        """
+        has_same_shares = repr(_shares(other)) == repr(_shares(self.other))
+        return has_same_shares and not _shares(_last_cases_with(self.new_value, other))
+
+    def applied_to(self, later: SettingState, other: Sequence[Case]) -> Conditional:
+        """The value of a `later` state, with the rules `other` in place of this state's others."""
+        later_rules = RolloutRules.of(later)
+        kept = later_rules.own if later_rules else _without(later.cases, self.other)
+        return Conditional(later.value, _followed_by(other, kept))
+
+    def plan(self, other: Sequence[Case], absorbed: Sequence[Case]) -> ChangePlan:
+        """The plan that replaces these two parts. Raises InvalidCommandError, ValidationError."""
+        name = self.state.name
+        if self.state.has_unreadable_rollout:
+            raise unreadable_rules_error(name)
+        if not self._keeps_visitors(other):
+            problem = noop("This edit would change who is in the roll-out of %(name)s.")
+            raise InvalidCommandError(problem, name=name)
+        edited = replace(self.state.given, when=_followed_by(other, self.own))
+        reachable = [(text, value) for text, value in absorbed if _is_reachable(text, other)]
+        old = state_in(name, self.rollout.before).whole
+        restored = replace(old, when=[*other, *reachable], salt=edited.salt)
+        rollout = replace(self.rollout, before=encoded({name: restored})[name])
+        check_steps(name, rollout, edited, self.new_value)
+        expected = {name: self.state.index}
+        return ChangePlan({name: edited}, expected=expected, rollouts={name: rollout})
+
+
+def check_steps(name: str, rollout: Rollout, present: Conditional, new_value: Any) -> None:
+    """Check the `present` step and all later ones now, so that none fails when it is reached."""
+    _check_step(name, rollout, present)
+    for step in rollout.steps[rollout.step + 1 :]:
+        present = widened(present, step.condition, new_value)
+        _check_step(name, rollout, present)
+
+
+def _check_step(name: str, rollout: Rollout, value: Conditional) -> None:
+    check_attributes({name: value})
+    _require_room(name, rollout.added_to(encoded({name: value})[name]))
+
+
+def _require_room(name: str, text: str) -> None:
+    """Raise if a step is too large. It stores both values, and the new one once per condition."""
+    limit = get_config().timing.max_command_bytes
+    data = encode_command(Command("", {name: text}), limit - _ENTRY_OVERHEAD_BYTES)
+    size = len(data) + _ENTRY_OVERHEAD_BYTES
+    if size > limit:
+        problem = noop(
+            "%(name)s is too large for this roll-out: a step takes %(size)s bytes in the log, and "
+            "an entry has room for %(limit)s (MAX_COMMAND_BYTES). Use only steps that are shares, "
+            "or a shorter value."
+        )
+        raise InvalidCommandError(problem, name=name, size=f"{size:,}", limit=f"{limit:,}")
+
+
+def _last_cases_with(value: Any, cases: Sequence[Case]) -> Sequence[Case]:
+    """The rules at the end that all give `value`."""
+    earlier = finished(Conditional(None, cases), value).cases
+    return cases[len(earlier) :]
+
+
+def _without(cases: Sequence[Case], removed: Sequence[Case]) -> list[Case]:
+    """Take each of `removed` out once, from the end: the same share may occur twice."""
+    to_remove = Counter(map(repr, removed))  # compare reprs, because True == 1
+    kept = []
+    for case in reversed(cases):
+        if to_remove[repr(case)]:
+            to_remove[repr(case)] -= 1
+        else:
+            kept.append(case)
+    return kept[::-1]
+
+
+def _followed_by(other: Sequence[Case], own: Sequence[Case]) -> list[Case]:
+    """Join the rules. One of `other` that has become a step meanwhile is not listed twice."""
+    comparisons = _without(own, _shares(own))
+    return [*_without(other, comparisons), *own]
+
+
+def _has_share(condition: str) -> bool:
+    return parse_condition(condition).share is not None
+
+
+def _shares(cases: Sequence[Case]) -> list[Case]:
+    return [(text, value) for text, value in cases if _has_share(text)]
+
+
+def _is_reachable(condition: str, earlier: Sequence[Case]) -> bool:
+    for text, _value in earlier:
+        if not _has_share(text) and is_within(parse_condition(condition), parse_condition(text)):
+            return False
+    return True
