@@ -9,8 +9,7 @@ from django.utils.html import format_html
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_lazy
 
-from ..history.comparison import DisplayValue, Side, edited_rules
-from ..schema.conditions import Condition
+from ..history.comparison import DisplayValue, Rule, Side, edited_rules
 from ..schema.conditions.localized import phrase
 from ..schema.differences import NEW, OLD, SAME, Part, difference
 from .differences import inline_difference
@@ -68,16 +67,16 @@ def compare_rules(old: Side, new: Side) -> list[RuleLine]:
     return [*lines, _base_line(old, new)]
 
 
-def _whole_line(kind: LineKind, mark: str, rule: Condition, side: Side) -> RuleLine:
-    return RuleLine(kind, [Part(mark, phrase(rule))], [Part(mark, side.rules[rule].text)])
+def _whole_line(kind: LineKind, mark: str, rule: Rule, side: Side) -> RuleLine:
+    return RuleLine(kind, [Part(mark, phrase(rule.condition))], [Part(mark, side.rules[rule].text)])
 
 
-def _kept_line(old_rule: Condition, new_rule: Condition, old: Side, new: Side) -> RuleLine:
+def _kept_line(old_rule: Rule, new_rule: Rule, old: Side, new: Side) -> RuleLine:
     old_value = old.rules[old_rule]
     new_value = new.rules[new_rule]
     if old_rule == new_rule:
-        return _value_line(phrase(new_rule), old_value, new_value)
-    who = difference(phrase(old_rule), phrase(new_rule))
+        return _value_line(phrase(new_rule.condition), old_value, new_value)
+    who = difference(phrase(old_rule.condition), phrase(new_rule.condition))
     return RuleLine("changed", who, [Part(SAME, new_value.text)])
 
 

@@ -196,22 +196,23 @@ class _Summarizer:
             if rule in old.rules:
                 kept.append(rule)
                 if value.key != old.rules[rule].key:
-                    who = self._audience(rule)
+                    who = self._audience(rule.condition)
                     for change in self._changes(old.rules[rule], value):
                         yield _Clause(_("for %(who)s: %(change)s"), {"who": who, "change": change})
             elif rule in edited:
                 earlier = edited[rule]
                 kept.append(earlier)
                 del removed[earlier]
-                if list_edits := self._describe_list_edit(earlier, rule):
+                if list_edits := self._describe_list_edit(earlier.condition, rule.condition):
                     yield from list_edits
                 else:
-                    yield self._describe_edit(earlier, rule)
+                    yield self._describe_edit(earlier.condition, rule.condition)
             else:
-                facts = {"who": self._audience(rule), "value": self.style.value(value.text, NEW)}
+                who = self._audience(rule.condition)
+                facts = {"who": who, "value": self.style.value(value.text, NEW)}
                 yield _Clause(_("added %(who)s: %(value)s"), facts)
         for rule in removed:
-            yield _Clause(_("removed %(what)s"), {"what": self._audience(rule)})
+            yield _Clause(_("removed %(what)s"), {"what": self._audience(rule.condition)})
         if kept != [rule for rule in old.rules if rule not in removed]:
             yield _Clause(_("rules reordered"))
         if old.salt and new.salt and old.salt != new.salt:

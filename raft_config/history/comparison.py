@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
@@ -40,11 +41,18 @@ class DisplayValue:
         return len(self.items or ()) > MAX_SHORT or len(self.text) > MAX_SHORT
 
 
+class Rule(NamedTuple):
+    """Identifies a rule. Its condition alone does not: `33 %: red; 33 %: blue` are two rules."""
+
+    condition: Condition
+    occurrence: int
+
+
 class Side(NamedTuple):
     """The setting before or after the change."""
 
     base: DisplayValue
-    rules: dict[Condition, DisplayValue]
+    rules: dict[Rule, DisplayValue]
     salt: str = ""
 
 
@@ -72,14 +80,18 @@ def _decoded_side(write: WriteValue, setting: Setting[Any], decoded: Any) -> Sid
 
     if not isinstance(decoded, Conditional):
         return Side(for_display(decoded), {})
-    rules = {condition: for_display(value) for _text, condition, value in decoded.rules}
+    rules = {}
+    occurrences: Counter[Condition] = Counter()
+    for _text, condition, value in decoded.rules:
+        occurrences[condition] += 1
+        rules[Rule(condition, occurrences[condition])] = for_display(value)
     base = for_display(for_everybody(decoded))
     return Side(base, rules, salt=decoded.salt if decoded.has_shares else "")
 
 
-def edited_rules(old: Side, new: Side) -> dict[Condition, Condition]:
-    """Map each rule of which only the share or the operands were edited to its old condition."""
-    candidates: dict[tuple[object, str], list[Condition]] = {}
+def edited_rules(old: Side, new: Side) -> dict[Rule, Rule]:
+    """Map each rule of which only the share or the operands were edited to the old rule."""
+    candidates: dict[tuple[object, str], list[Rule]] = {}
     for rule, value in old.rules.items():
         if rule not in new.rules:
             candidates.setdefault((_structure(rule), value.key), []).append(rule)
@@ -91,6 +103,7 @@ def edited_rules(old: Side, new: Side) -> dict[Condition, Condition]:
     return edited
 
 
-def _structure(rule: Condition) -> Sequence[tuple[str, str]]:
+def _structure(rule: Rule) -> Sequence[tuple[str, str]]:
     """The attributes and operators of a rule, which survive an edit of its share or operands."""
-    return tuple((part.attribute, part.operator.removesuffix(" one of")) for part in rule.clauses)
+    clauses = rule.condition.clauses
+    return tuple((part.attribute, part.operator.removesuffix(" one of")) for part in clauses)

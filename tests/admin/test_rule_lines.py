@@ -7,6 +7,7 @@ import pytest
 from raft_config import Conditional, config
 from raft_config.admin.changes import coming_step
 from raft_config.exceptions import AwaitingApprovalError
+from raft_config.history.change_summary import summarize
 from raft_config.schema import Setting
 from raft_config.writing.forecasting.differences import Difference
 
@@ -87,3 +88,19 @@ def test_request_has_the_lines_with_its_markup_escaped(editor, settings):
         config.set("NOTE", value, user="admin", comment="A trial")
     page = editor.get(f"{LIST}requests/{waiting.value.number}/")
     assert lines_on(page) == [["Added group is <i>: <b>", "everybody else: a"]]
+
+
+@pytest.mark.parametrize(
+    ("arms", "kinds", "summary"),
+    [
+        ([1, 12], "changed same same", "11 → 1"),
+        ([11, 1], "same changed same", "12 → 1"),
+        ([11], "same removed same", "Removed"),
+        ([11, 12, 13], "same same added same", "Added"),
+    ],
+)
+def test_each_of_several_equal_shares_is_compared(arms, kinds, summary):
+    before = Conditional(10, [("33 %", 11), ("33 %", 12)])
+    after = Conditional(10, [("33 %", value) for value in arms])
+    assert [line.kind for line in step_to(after, before).rule_lines] == kinds.split()
+    assert summary in summarize(*Difference.of_values("LIMIT", before, after))

@@ -51,3 +51,10 @@ def test_removed_rule_is_named_even_if_its_value_cannot_be_read(settings):
     assert run("set", "PAY", "cash", "--when", "staff", "card").code == 0
     declare(["cash"])
     assert "This removes a rule of PAY: staff: " in run("set", "PAY", "cash", "--for-everybody").out
+
+
+@pytest.mark.parametrize(("kept", "removed"), [("11", "12"), ("12", "11"), ("13", "12")])
+def test_one_of_two_equal_shares_is_named(kept, removed):
+    config.MAX_ITEMS = Conditional(10, [("33 %", 11), ("33 %", 12)])
+    ended = run("set", "MAX_ITEMS", "10", "--when", "33 %", kept)
+    assert ended.lines[2:] == [f"This removes a rule of MAX_ITEMS: 33 %: {removed}"]

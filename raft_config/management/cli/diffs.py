@@ -11,7 +11,7 @@ from typing import Any
 from django.utils.translation import gettext as _
 
 from ...history.change_summary import Style, summarize
-from ...live.setting_state import state_in
+from ...live.setting_state import SettingState, state_in
 from ...live.value_set import Loaded
 from ...schema import MASK, Conditional, SchemaError, Setting, setting_of
 from ...schema.files import StoredFile
@@ -85,12 +85,23 @@ def removed_rule_lines(differences: Iterable[Difference]) -> list[str]:
         before = state_in(name, old)
         if before.setting is None:
             continue
-        kept = {condition for condition, _value in state_in(name, new).cases}
-        for condition, value in before.cases:
-            if condition not in kept:
-                facts = {"name": name, "rule": f"{condition}: {value_line(before.setting, value)}"}
-                lines.append(one_line(_("This removes a rule of %(name)s: %(rule)s") % facts))
+        for condition, value in _removed_rules(before, state_in(name, new)):
+            facts = {"name": name, "rule": f"{condition}: {value_line(before.setting, value)}"}
+            lines.append(one_line(_("This removes a rule of %(name)s: %(rule)s") % facts))
     return lines
+
+
+def _removed_rules(before: SettingState, after: SettingState) -> list[tuple[str, Any]]:
+    """Each new rule accounts for one old rule, because the shares of a split may be equal."""
+    removed = list(before.cases)
+    unchanged_first = sorted(after.cases, key=lambda rule: rule not in before.cases)
+    for condition, value in unchanged_first:
+        same_condition = [rule for rule in removed if rule[0] == condition]
+        if (condition, value) in same_condition:
+            removed.remove((condition, value))
+        elif same_condition:
+            removed.remove(same_condition[0])
+    return removed
 
 
 def difference_data(differences: Iterable[Difference]) -> dict[str, dict[str, Any]]:
