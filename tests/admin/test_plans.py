@@ -179,7 +179,7 @@ def test_an_overlap_of_two_settings_has_their_bars_and_one_warning(editor):
 
     page = editor.send(f"{SCHEDULES}{plan(50, 11, 12, SITE_NAME='Flash')}/edit/", 200, **times)
 
-    assert page.content.decode().count("raft-note") == 1
+    assert page.content.decode().count('class="raft-note"') == 1
     assert re.findall(r'<li>(\w*) ?<ol class="raft-plan-bar"', markup_of(page)) == [
         "LIMIT",
         "SITE_NAME",
