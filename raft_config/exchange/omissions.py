@@ -24,6 +24,10 @@ _UNREADABLE: Final = noop(
     "The stored values of these settings cannot be read, so their defaults apply here: %(names)s. "
     "Correct them in the admin, and export again."
 )
+_UNREADABLE_RULES: Final = noop(
+    "These settings have rules that cannot be read, and are skipped here: %(names)s. Correct them "
+    "in the admin, and export again."
+)
 _ENVIRONMENT: Final = noop(
     "The file does not include the values that these settings get from environment variables: "
     "%(names)s. Set the variables on the other site too."
@@ -68,7 +72,9 @@ def find_omissions(
 
 
 def is_unreadable(state: SettingState) -> bool:
-    """Whether the stored value does not match its declaration, ignoring decryption errors."""
+    """Whether the value or a rule does not match the declaration, ignoring decryption errors."""
+    if state.unreadable_rules:
+        return True
     return state.problem is not None and not isinstance(state.problem, DecryptionError)
 
 
@@ -80,8 +86,8 @@ def _messages_about(
     if state.is_default:
         if is_selection:
             messages.append(_ENVIRONMENT if is_from_environment else _DEFAULT)
-    elif is_unreadable(state) or state.unreadable_rules:
-        messages.append(_UNREADABLE)
+    elif is_unreadable(state):
+        messages.append(_UNREADABLE if state.problem else _UNREADABLE_RULES)
     elif state.name not in in_file:
         messages.append(_SECRET)
     elif is_from_environment:

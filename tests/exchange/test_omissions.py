@@ -11,7 +11,7 @@ from django.contrib.auth.models import User
 from django.core.management import call_command
 from django.utils import timezone
 
-from raft_config import Setting, config, exchange, permissions, rollouts
+from raft_config import Conditional, Setting, config, exchange, permissions, rollouts
 
 from ..admin.conftest import LIST
 from ..api.conftest import PREFIX, permission
@@ -150,3 +150,18 @@ def test_unreadable_value_is_named_and_exported_only_for_those_who_may_see_it(se
     assert response.json()["settings"].keys() == {"LASTING"}
     assert "cannot be read, so their defaults apply here: FEE." in response["Warning"]
     assert "secrets" not in response["Warning"]
+
+
+def test_unreadable_rule_is_not_said_to_bring_back_the_default(settings, root):
+    usual = settings.RAFT_CONFIG
+    settings.RAFT_CONFIG = usual | {"SETTINGS": {"IDS": Setting([])}}
+    config.IDS = Conditional([1], {"staff": ["none"]})
+    settings.RAFT_CONFIG = usual | {"SETTINGS": {"IDS": Setting([], type=list[int])}}
+    response = root.get(f"{PREFIX}export/")
+    assert response.json()["settings"].keys() == {"IDS"}
+    assert "rules that cannot be read, and are skipped here: IDS." in response["Warning"]
+
+    viewer = User.objects.create(username="eve", is_staff=True)
+    viewer.user_permissions.add(permission("view_storedvalue"))
+    root.force_login(viewer)
+    assert root.get(f"{PREFIX}export/").json()["settings"] == {}
