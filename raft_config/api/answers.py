@@ -202,7 +202,7 @@ class ConsequenceSerializer(Serializer):
     timeline = SpanSerializer(many=True, required=False, help_text="Only for the kind `timeline`.")
 
 
-class WrittenSerializer(IndexedSerializer):
+class StoredSerializer(IndexedSerializer):
     request_id = s.CharField(allow_null=True)
     consequences = ConsequenceSerializer(
         many=True, required=False, help_text="What follows from the change, now and later."
@@ -214,7 +214,7 @@ class WrittenSerializer(IndexedSerializer):
     )
 
 
-class ScheduledSerializer(WrittenSerializer):
+class ScheduledSerializer(StoredSerializer):
     """The change is stored for later: it is scheduled, or waits for an approval."""
 
     schedule_id = s.IntegerField(required=False)
@@ -245,7 +245,7 @@ class DifferencesSerializer(Serializer):
     changes = ChangedSerializer(many=True)
 
 
-class PlannedSerializer(WrittenSerializer):
+class WrittenSerializer(StoredSerializer):
     """The plan if `dry_run` is true, else what was written."""
 
     index = s.IntegerField(required=False)
@@ -254,11 +254,11 @@ class PlannedSerializer(WrittenSerializer):
     changes = ChangedSerializer(many=True, required=False)
 
 
-class RevertedSerializer(PlannedSerializer):
+class RevertedSerializer(WrittenSerializer):
     overtaken = s.ListField(child=s.CharField(), required=False)
 
 
-class ImportedSerializer(PlannedSerializer):
+class ImportedSerializer(WrittenSerializer):
     unchanged = s.ListField(child=s.CharField())
     unknown = s.ListField(child=s.CharField())
     from_environment = s.ListField(child=s.CharField())

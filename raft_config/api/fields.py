@@ -43,11 +43,11 @@ class StrictSerializer(Serializer):
     def to_internal_value(self, data: Any) -> Any:
         """Report unknown fields together with all other errors."""
         known = ", ".join(sorted(self.fields))
-        errors = {
-            name: [_("Unknown field. Known fields: %s.") % known]
-            for name in data
-            if name not in self.fields
-        }
+        if known:
+            problem = _("Unknown field. Known fields: %s.") % known
+        else:
+            problem = _("This URL takes no parameters. The options of a change belong in its body.")
+        errors = {name: [problem] for name in data if name not in self.fields}
         try:
             validated = super().to_internal_value(data)
         except s.ValidationError as error:

@@ -76,6 +76,11 @@ def parse_body(request: Request) -> Any:
     return parser.parse(BytesIO(body))
 
 
+def unparsed_body(request: Request) -> bytes:
+    """The beginning of a body for whose Content-Type there is no parser."""
+    return _read(django_request(request), MAX_BODY_BYTES)
+
+
 def _read(stream: Any, limit: int) -> bytes:
     body = bytearray()
     try:

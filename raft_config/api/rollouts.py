@@ -24,7 +24,7 @@ class RolloutView(WritingView):
             raise Http404
         return Response(progress.as_data(), headers={"Cache-Control": "no-store"})
 
-    @operation("start_rollout", answers.PlannedSerializer, 404, body=inputs.StartRolloutSerializer)
+    @operation("start_rollout", answers.WrittenSerializer, 404, body=inputs.StartRolloutSerializer)
     def post(self, _request: Request, name: str) -> Response:
         """Give the value to the visitors of each step in turn, and then to everybody."""
         self.require_known_and_changeable(name)
@@ -38,7 +38,7 @@ class RolloutView(WritingView):
         )
 
     @operation(
-        "change_rollout", answers.PlannedSerializer, 404, body=inputs.ChangeRolloutSerializer
+        "change_rollout", answers.WrittenSerializer, 404, body=inputs.ChangeRolloutSerializer
     )
     def patch(self, _request: Request, name: str) -> Response:
         """Pause the roll-out, continue it, take its next step now, or take it back."""

@@ -76,12 +76,12 @@ class ScheduleWritingView(WritingView):
 
 
 class ScheduleView(ScheduleWritingView):
-    @operation("cancel", answers.PlannedSerializer, 404, query=inputs.WriteQuery)
+    @operation("cancel", answers.WrittenSerializer, 404, query=inputs.WriteQuery)
     def delete(self, _request: Request, schedule_id: int) -> Response:
         """Cancel the scheduled change. The user must be allowed to change every setting in it."""
         return self.change(schedule_id, plan_cancel)
 
-    @operation("edit_schedule", answers.PlannedSerializer, 404, body=inputs.EditScheduleSerializer)
+    @operation("edit_schedule", answers.WrittenSerializer, 404, body=inputs.EditScheduleSerializer)
     def patch(self, _request: Request, schedule_id: int) -> Response:
         """Replace the scheduled change in one entry. What is left out stays unchanged."""
         raw_values = self.body.get("values", {})
@@ -96,14 +96,14 @@ class ScheduleView(ScheduleWritingView):
 
 
 class EndView(ScheduleWritingView):
-    @operation("end_now", answers.PlannedSerializer, 404, body=inputs.RequestNoteSerializer)
+    @operation("end_now", answers.WrittenSerializer, 404, body=inputs.RequestNoteSerializer)
     def post(self, _request: Request, schedule_id: int) -> Response:
         """End a running temporary value now: the earlier value returns."""
         return self.change(schedule_id, plan_end)
 
 
 class KeepView(ScheduleWritingView):
-    @operation("keep_for_good", answers.PlannedSerializer, 404, body=inputs.RequestNoteSerializer)
+    @operation("keep_for_good", answers.WrittenSerializer, 404, body=inputs.RequestNoteSerializer)
     def post(self, _request: Request, schedule_id: int) -> Response:
         """Keep a running temporary value for good."""
         return self.change(schedule_id, plan_keep)

@@ -74,7 +74,7 @@ class SettingsListView(WritingView):
             data = answers.SettingsListSerializer({"index": loaded.version, "settings": rows}).data
             return self.conditional_response(data, loaded.version)
 
-    @operation("update", answers.PlannedSerializer, body=inputs.UpdateSerializer, header="If-Match")
+    @operation("update", answers.WrittenSerializer, body=inputs.UpdateSerializer, header="If-Match")
     def patch(self, request: Request) -> Response:
         """Set several settings and reset others, in one entry: all of it or nothing."""
         raw_values = self.body.get("values", {})
@@ -103,7 +103,7 @@ class SettingDetailView(WritingView):
             return self.conditional_response(data, loaded.version, etag_index=row["index"])
 
     @operation(
-        "set", answers.PlannedSerializer, 404, body=inputs.SetOneSerializer, header="If-Match"
+        "set", answers.WrittenSerializer, 404, body=inputs.SetOneSerializer, header="If-Match"
     )
     def put(self, request: Request, name: str) -> Response:
         """Set the setting."""
@@ -116,7 +116,7 @@ class SettingDetailView(WritingView):
 
     @operation(
         "partial_set",
-        answers.PlannedSerializer,
+        answers.WrittenSerializer,
         404,
         body=inputs.SetOneSerializer,
         header="If-Match",
@@ -125,7 +125,7 @@ class SettingDetailView(WritingView):
         """Set the setting, like PUT."""
         return self.put(request, name)
 
-    @operation("reset", answers.PlannedSerializer, 404, query=inputs.ResetQuery, header="If-Match")
+    @operation("reset", answers.WrittenSerializer, 404, query=inputs.ResetQuery, header="If-Match")
     def delete(self, request: Request, name: str) -> Response:
         """Reset the setting to its declared default, even if that changes later."""
         self.require_known_and_changeable(name)
@@ -135,7 +135,7 @@ class SettingDetailView(WritingView):
 
 
 class SwitchOffView(WritingView):
-    @operation("switch_off", answers.PlannedSerializer, 404, body=inputs.RequestNoteSerializer)
+    @operation("switch_off", answers.WrittenSerializer, 404, body=inputs.RequestNoteSerializer)
     def post(self, _request: Request, name: str) -> Response:
         """Switch the setting off for everybody, and keep its conditions."""
         self.require_known_and_changeable(name)
@@ -143,7 +143,7 @@ class SwitchOffView(WritingView):
 
 
 class ResumeView(WritingView):
-    @operation("resume", answers.PlannedSerializer, 404, body=inputs.RequestNoteSerializer)
+    @operation("resume", answers.WrittenSerializer, 404, body=inputs.RequestNoteSerializer)
     def post(self, _request: Request, name: str) -> Response:
         """Give the same visitors the same values as before the switch-off."""
         self.require_known_and_changeable(name)

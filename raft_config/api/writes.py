@@ -20,7 +20,7 @@ from django.db import Error as DatabaseFailure
 from django.http import HttpRequest
 from django.utils.functional import cached_property
 from django.utils.translation import gettext as _
-from rest_framework.exceptions import APIException
+from rest_framework.exceptions import APIException, UnsupportedMediaType
 from rest_framework.request import Request
 from rest_framework.response import Response
 
@@ -44,7 +44,7 @@ from ..writing.sending.delivery import catch_up_to_plan, recording_writes
 from . import answers, etags, inputs, problems
 from .base import SettingsView, uncached
 from .fields import StrictSerializer
-from .parsing import parse_body
+from .parsing import parse_body, unparsed_body
 from .problems import Problem
 
 logger = logging.getLogger("raft_config")
@@ -103,9 +103,12 @@ class WritingView(SettingsView):
         """The body of a DELETE is ignored, so `dry_run` there would make the change for real."""
         try:
             body = parse_body(self.request)
+            is_dry_run = isinstance(body, Mapping) and bool(body.get("dry_run"))
+        except UnsupportedMediaType:  # as from `curl -d`, without a Content-Type
+            is_dry_run = b"dry_run" in unparsed_body(self.request)
         except APIException:  # a client may send any other body
             return
-        if isinstance(body, Mapping) and body.get("dry_run"):
+        if is_dry_run:
             problem = _("With DELETE, send it in the URL: ?dry_run=true.")
             raise problems.invalid({"dry_run": [problem]})
 

@@ -137,3 +137,14 @@ def test_misplaced_or_malformed_option_is_refused(api, method, query, body):
 
 def test_any_other_body_of_a_delete_is_ignored(api):
     assert api("DELETE", "MAX_ITEMS/", b"not JSON").status_code == 200
+
+
+@pytest.mark.parametrize(("body", "status"), [(b'{"dry_run": true}', 400), (b"other", 200)])
+def test_option_in_the_body_of_a_delete_is_noticed_with_the_content_type_of_curl(api, body, status):
+    form = "application/x-www-form-urlencoded"
+    assert api("DELETE", "MAX_ITEMS/", body, content_type=form).status_code == status
+
+
+def test_option_in_the_url_of_a_put_is_pointed_to_the_body(api):
+    refusal = problem(api.put("MAX_ITEMS/?dry_run=true", {"value": 30}), 400, "invalid")
+    assert "belong in its body" in refusal["errors"]["dry_run"][0]
