@@ -50,6 +50,9 @@ def _names_used_by(dispatch: Any, view_class: type) -> set[str]:
         seen.add(function)
         for name in _names_in(function.__code__):
             names.add(name)
+            value = function.__globals__.get(name)
+            # A parent may have been imported under another name.
+            names.update(base.__name__ for base in view_class.__mro__ if base is value)
             if name != "dispatch":
                 pending.append(inspect.getattr_static(view_class, name, None))
         # A decorator keeps the decorated function in its closure, even without `functools.wraps`.

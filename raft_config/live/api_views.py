@@ -180,6 +180,7 @@ class ApiCall:
         except Exception as error:  # noqa: BLE001 - like DRF's `dispatch`
             if hasattr(view, _IS_REFUSED):
                 refusal = view.handle_exception(error)
+                view.response = refusal  # a `dispatch` around the flag may read it
             elif not self.is_admitted:  # the check itself has failed
                 self._log_if_unexpected(error)
                 refusal = self._refusal()

@@ -802,6 +802,20 @@ def test_flag_that_is_off_for_everybody_skips_dispatch_and_keeps_the_401(place, 
     assert "ERROR" not in caplog.text
 
 
+def test_dispatch_around_a_flag_that_is_off_for_everybody_finds_its_response():
+    class Logged(FlagRequiredMixin, Api):
+        flag_required = "beta"
+        authentication_classes = (ByBearerToken,)
+
+        def dispatch(self, request):
+            super().dispatch(request)
+            return self.response
+
+    serve(Logged.as_view())
+    with override_config(BETA=False):
+        assert visit(Token="expired").status_code == 401
+
+
 def test_outer_flag_decides_although_the_inner_one_is_off_for_everybody():
     serve(flag_required("other", "/else/")(in_urls(Api, unchanged, recording)))
     with override_config(BETA=False):
@@ -869,6 +883,14 @@ class CallingByName:
         return respond()
 
 
+BaseView = APIView
+
+
+class CallingByAlias:
+    def dispatch(self, request):
+        return BaseView.dispatch(self, request)
+
+
 class CallingCopy:
     """Like adrf, which has its own copies of DRF's `dispatch`."""
 
@@ -878,7 +900,7 @@ class CallingCopy:
         return self.sync_dispatch(request)
 
 
-@pytest.mark.parametrize("mixin", [CallingSuper, CallingByName, CallingCopy])
+@pytest.mark.parametrize("mixin", [CallingSuper, CallingByName, CallingByAlias, CallingCopy])
 def test_dispatch_that_leads_to_initial_indirectly_is_not_checked_first(mixin):
     serve(in_urls(subclass(mixin, Api), unchanged, recording))
     assert (visit(Token="ada").status_code, events) == (200, ["between", "token", "view"])
