@@ -3,9 +3,10 @@
 import io
 
 import pytest
+from django import forms
 from django.core.files.uploadedfile import SimpleUploadedFile
 
-from raft_config import Setting, config
+from raft_config import Conditional, Setting, config
 from raft_config.exchange.import_export import export, plan_import
 from raft_config.writing.planning.plan import ChangePlan
 
@@ -39,6 +40,13 @@ def test_only_unusual_white_space_gets_a_warning():
     }
     for value, warning in expected.items():
         assert ChangePlan({"KEY": value}).effects().warnings.get("KEY") == warning, repr(value)
+
+
+def test_space_in_a_rule_of_a_password_gets_a_warning(settings):
+    password = Setting("key", type=lambda: forms.CharField(widget=forms.PasswordInput, strip=False))
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"KEY": password}}
+    plan = ChangePlan({"KEY": Conditional("live", {"staff": "sandbox "})})
+    assert plan.effects().warnings == {"KEY": SPACE}
 
 
 def test_each_interface_warns_of_a_space_and_stores_it(editor, caplog, monkeypatch):

@@ -100,6 +100,18 @@ def test_view_sees_the_user_in_the_transaction_of_a_test(give_flag, serve, ada, 
     assert serve() is False
 
 
+def test_groups_of_an_anonymous_visitor_need_no_other_thread(give_flag, serve, monkeypatch, caplog):
+    give_flag("group is beta")
+    monkeypatch.delattr(hand_over, "sync_to_async")
+    assert (serve(), caplog.text) == (False, "")
+
+
+def test_sync_code_looks_up_the_visitor_by_itself(give_flag, ada, monkeypatch):
+    give_flag("group is beta")
+    monkeypatch.delattr(hand_over, "sync_to_async")
+    assert config.context(user=ada).BETA is True
+
+
 def test_async_test_sees_its_own_data_without_a_request(give_flag, ada, monkeypatch):
     give_flag("group is beta")
     monkeypatch.setattr(compat, "notices_tests", True)

@@ -54,6 +54,7 @@ from .later_release import (
     Payments,
     encoded,
     note,
+    rollout,
     store,
     stored,
     value,
@@ -179,6 +180,8 @@ def test_each_interface_names_the_rule_that_is_skipped(editor, declare, caplog):
     ]
     assert [text for text in texts if SKIPPED not in text] == []
     assert SKIPPED not in run("explain", "KEY")
+    assert "Needs attention" in editor.text(LIST)
+    assert "(cannot be read)" in editor.text(HISTORY)
 
 
 def test_rules_that_may_have_held_passwords_are_masked(editor):
@@ -426,6 +429,21 @@ def test_only_a_rollout_that_is_understood_advances_and_it_keeps_its_fields():
     rollouts.pause("FIELD_OF_ROLLOUT")
     record = stored("FIELD_OF_ROLLOUT")["rollout"]
     assert (record["step"], record["owner"], record["steps"]) == (1, "eve", STEPS_WITH_FIELDS)
+
+
+@pytest.mark.parametrize("fields", [{"owner": "eve"}, {"steps": STEPS_WITH_FIELDS}])
+def test_a_field_of_the_rollout_alone_or_of_a_step_alone_is_kept(fields):
+    store({"FIELD_OF_ROLLOUT": rollout(**fields)})
+    rollouts.pause("FIELD_OF_ROLLOUT")
+    record = stored("FIELD_OF_ROLLOUT")["rollout"]
+    assert {key: record[key] for key in fields} == fields
+
+
+def test_a_rollout_of_an_unknown_form_is_not_brought_back_without_its_steps():
+    store({"NEW_FORM_OF_STEP": EVERYTHING["NEW_FORM_OF_STEP"]})
+    index = config.reset("NEW_FORM_OF_STEP")
+    with pytest.raises(InvalidCommandError, match="cannot be set again"):
+        config.revert(index)
 
 
 def test_an_unreadable_rollout_is_not_counted_but_can_be_stopped():
