@@ -46,7 +46,9 @@ class StrictSerializer(Serializer):
         if known:
             problem = _("Unknown field. Known fields: %s.") % known
         else:
-            problem = _("This URL takes no parameters. The options of a change belong in its body.")
+            problem = str(
+                _("This URL takes no parameters. The options of a change belong in its body.")
+            )
         errors = {name: [problem] for name in data if name not in self.fields}
         try:
             validated = super().to_internal_value(data)
