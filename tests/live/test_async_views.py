@@ -112,6 +112,27 @@ def test_sync_code_looks_up_the_visitor_by_itself(give_flag, ada, monkeypatch):
     assert config.context(user=ada).BETA is True
 
 
+def test_view_sees_a_variable_that_context_sets_while_the_loop_waits(give_flag, serve, monkeypatch):
+    zone = ContextVar("zone", default="UTC")
+    is_waiting = threading.Event()
+
+    def wait(event, seconds):
+        is_waiting.set()
+        event.wait(seconds)
+
+    def context(_request):
+        is_waiting.wait(PATIENCE_SECONDS)
+        zone.set("Europe/Zurich")
+        return {"country": "CH"}
+
+    async def view(_request):
+        return config.BETA, zone.get()
+
+    give_flag("country is CH", CONTEXT=context)
+    monkeypatch.setattr(hand_over, "wait", wait)
+    assert serve(view) == (True, "Europe/Zurich")
+
+
 def test_async_test_sees_its_own_data_without_a_request(give_flag, ada, monkeypatch):
     give_flag("group is beta")
     monkeypatch.setattr(compat, "notices_tests", True)
