@@ -9,7 +9,7 @@ from __future__ import annotations
 import signal
 import sys
 import threading
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from concurrent.futures import Executor
 from contextlib import contextmanager
 from contextvars import Context, copy_context
@@ -17,9 +17,10 @@ from functools import cache
 from importlib import import_module
 from traceback import walk_stack
 from types import FrameType, SimpleNamespace
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, TypeVar
 
-from asgiref.sync import AsyncToSync, SyncToAsync
+from asgiref import sync as asgiref_sync
+from asgiref.sync import AsyncToSync, SyncToAsync, async_to_sync, sync_to_async
 from django.apps import apps
 from django.conf import settings  # noqa: TID251 - before tests change them
 from django.db import connections
@@ -31,6 +32,8 @@ if TYPE_CHECKING:
     from django.db.backends.base.base import BaseDatabaseWrapper
     from django.http import HttpRequest
     from rest_framework.request import Request
+
+Result = TypeVar("Result")
 
 notices_tests = True
 """False in this package's own tests, which run real nodes with all their threads."""
@@ -194,26 +197,47 @@ def project_context_values() -> list[object]:
     return values
 
 
+def missing_asgiref_names() -> list[str]:
+    """Which names of the next three functions the installed asgiref lacks. They work without."""
+    owners = {
+        "executors": AsyncToSync,
+        "thread_sensitive_context": SyncToAsync,
+        "threadlocal": SyncToAsync,
+        "_restore_context": asgiref_sync,
+    }
+    return [name for name, owner in owners.items() if not hasattr(owner, name)]
+
+
 def has_own_sync_thread() -> bool:
-    """False if `sync_to_async` would use the one thread that the whole process shares."""
-    is_called_from_sync = getattr(AsyncToSync.executors, "current", None) is not None
-    return is_called_from_sync or SyncToAsync.thread_sensitive_context.get(None) is not None
+    """False if `sync_to_async` would use the thread that the whole process shares, or might."""
+    executors = getattr(AsyncToSync, "executors", None)
+    if getattr(executors, "current", None) is not None:  # the loop was started by sync code
+        return True
+    request_context = getattr(SyncToAsync, "thread_sensitive_context", None)
+    return request_context is not None and request_context.get(None) is not None
 
 
-@contextmanager
-def apart_from_event_loop() -> Iterator[None]:
-    """Within `sync_to_async`, make `async_to_sync` start a new loop, and not use the caller's."""
-    loop = getattr(SyncToAsync.threadlocal, "main_event_loop", None)
-    SyncToAsync.threadlocal.main_event_loop = None
+def call_apart_from_event_loop(function: Callable[[], Result]) -> Result:
+    """Within `sync_to_async`, keep the function's `async_to_sync` from using the caller's loop."""
+    threadlocal = getattr(SyncToAsync, "threadlocal", None)
+    if threadlocal is None:
+        # The function still runs in this thread, but each call starts a loop in another one.
+        return async_to_sync(sync_to_async(function), force_new_loop=True)()
+    loop = getattr(threadlocal, "main_event_loop", None)
+    threadlocal.main_event_loop = None
     try:
-        yield
+        return function()
     finally:
-        SyncToAsync.threadlocal.main_event_loop = loop
+        threadlocal.main_event_loop = loop
 
 
 def adopt_context(context: Context) -> None:
-    """Take over another thread's context variables and `Local`s, as after `await sync_to_async`."""
-    sys.modules["asgiref.sync"]._restore_context(context)  # noqa: SLF001
+    """Take over another thread's context variables and `Local`s, as after `await sync_to_async`.
+
+    Without asgiref's function, we rely on `sync_to_async` to do so when its coroutine is closed.
+    """
+    if restore := getattr(asgiref_sync, "_restore_context", None):
+        restore(context)
 
 
 def reuse_awaited_user(request: Any) -> None:

@@ -125,6 +125,8 @@ def _end_visit(visitor: RequestVisitor, request: HttpRequest, response: HttpResp
         if visitor.reports_failure:
             visit.fail()
         visit.answer(request, response)
+    if visitor.streams and response.streaming:
+        visitor.streams.warn_if_connection_is_kept()
     # A shortcut: SessionMiddleware has usually set exactly this header already.
     if visitor.was_identified and response.get("Vary") != "Cookie":
         patch_vary_headers(response, ["Cookie"])

@@ -16,14 +16,15 @@ from ..schema.conditions.conditional import NODE
 
 if TYPE_CHECKING:
     from .hand_over import Lookups
+    from .streams import StreamGuard
 
 _LAZY_COLLECTIONS: Final = (QuerySet, Iterator, KeysView, ValuesView, range)
 
 
-def new_lookups(*, in_request: bool = False) -> Lookups:
+def new_lookups(*, in_request: bool = False, streams: StreamGuard | None = None) -> Lookups:
     from .hand_over import Lookups  # noqa: PLC0415 - only needed with conditions
 
-    return Lookups(in_request=in_request)
+    return Lookups(in_request=in_request, streams=streams)
 
 
 def attributes_from(

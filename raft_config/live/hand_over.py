@@ -9,11 +9,14 @@ Nothing in that thread may wait for the blocked loop. So a lookup
 - never asks a pool for a connection, because suspended requests may hold all of them;
 - moves to a new thread if the request's thread is busy with another call;
 - gets a new event loop if it calls `async_to_sync`.
+
+A lookup for an event stream does not open the request's connection either; see `streams`.
 """
 
 from __future__ import annotations
 
 import asyncio
+import logging
 import os
 import threading
 from collections.abc import Callable, Coroutine, Iterator
@@ -21,15 +24,27 @@ from concurrent.futures import Executor, Future
 from contextlib import ExitStack, closing, contextmanager, suppress
 from contextvars import Context, copy_context
 from functools import partial
-from typing import Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 from asgiref.sync import sync_to_async
 from django.core.exceptions import SynchronousOnlyOperation
 from django.db import DEFAULT_DB_ALIAS, connections
 
-from ..compat import adopt_context, apart_from_event_loop, has_own_sync_thread, is_under_test
+from ..compat import (
+    adopt_context,
+    call_apart_from_event_loop,
+    has_own_sync_thread,
+    is_under_test,
+    missing_asgiref_names,
+)
+from ..conf.problem_log import OngoingProblems
 from ..process.connections import has_pool, own_connection, own_connections
 from ..process.threads import Call, has_green_threads, start_thread, wait
+
+if TYPE_CHECKING:
+    from .streams import StreamGuard
+
+logger = logging.getLogger("raft_config")
 
 LOOKUP_SECONDS: Final = 2.0
 """How long the event loop waits for a lookup."""
@@ -42,6 +57,8 @@ BUSY_SECONDS: Final = 0.05
 
 Result = TypeVar("Result")
 
+_logged: Final = OngoingProblems()
+
 
 class Lookups:
     """Calls functions that may query the database, from sync code or from a coroutine.
@@ -50,8 +67,9 @@ class Lookups:
     connection, because Django would never close or renew a connection in the sync thread.
     """
 
-    def __init__(self, *, in_request: bool = False) -> None:
+    def __init__(self, *, in_request: bool = False, streams: StreamGuard | None = None) -> None:
         self._in_request = in_request
+        self._streams = streams
         self._has_timed_out = False
         self._last_turn: threading.Event | None = None
         """Set when the request's thread gets to the last lookup, even a withdrawn one."""
@@ -59,7 +77,7 @@ class Lookups:
     def call(self, function: Callable[..., Result], *arguments: Any) -> Result:
         """Call the function where it may query. Raises its errors, or TimeoutError."""
         if not _needs_thread():
-            return function(*arguments)
+            return self._call_here(function, *arguments)
         try:
             return self._hand_over(partial(function, *arguments))
         except (AttributeError, RuntimeError) as error:
@@ -77,11 +95,17 @@ class Lookups:
         except SynchronousOnlyOperation:
             return self.call(function, *arguments)
 
+    def _call_here(self, function: Callable[..., Result], *arguments: Any) -> Result:
+        if self._streams is None:
+            return function(*arguments)
+        return self._streams.call(partial(function, *arguments))
+
     def _hand_over(self, function: Callable[[], Result]) -> Result:
+        _log_missing_names()
+
         def look_up() -> tuple[Result, Context | None]:
             before = copy_context()
-            with apart_from_event_loop():
-                result = function()
+            result = call_apart_from_event_loop(partial(self._call_here, function))
             return result, _context_if_changed(before)
 
         result, changed_context = self._in_thread(look_up)
@@ -101,7 +125,7 @@ class Lookups:
         return (self._in_request or is_under_test()) and has_own_sync_thread()
 
     def _in_sync_thread(self, function: Callable[[], Result]) -> Result:
-        call = Call(_without_asking_pools()(function))
+        call = Call(_sparing_connections(self._streams)(function))
         claim = threading.Lock()  # the thread takes it to begin the call, or we do to withdraw it
         turn = threading.Event()
         self._last_turn = turn
@@ -171,6 +195,17 @@ def _context_if_changed(before: Context) -> Context | None:
     return after if has_changed else None
 
 
+def _log_missing_names() -> None:
+    for name in missing_asgiref_names():
+        if _logged.begins(name):
+            logger.warning(
+                "This release of asgiref has no %s, so async code looks up visitors in a slower "
+                "way, and may use another connection than the request's. Upgrade raft_config, or "
+                'use `await config.aread("NAME")`.',
+                name,
+            )
+
+
 def _needs_thread() -> bool:
     """Whether Django would refuse a query here, and allow it in another thread."""
     try:
@@ -190,10 +225,11 @@ def _is_tied_to_event_loop(error: Exception) -> bool:
 
 
 @contextmanager
-def _without_asking_pools() -> Iterator[None]:
-    """Use a connection of our own for each pool from which this thread holds none."""
+def _sparing_connections(streams: StreamGuard | None) -> Iterator[None]:
+    """Use a connection of our own, rather than take one from a pool or open one for a stream."""
     with ExitStack() as stack:
         for alias, entry in connections.settings.items():
-            if has_pool(entry) and connections[alias].connection is None:
+            should_spare = has_pool(entry) or (streams is not None and streams.should_spare(alias))
+            if should_spare and connections[alias].connection is None:
                 stack.enter_context(own_connection(alias))
         yield

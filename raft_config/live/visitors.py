@@ -47,6 +47,7 @@ from .attributes import (
 if TYPE_CHECKING:
     from .change_detection import Fingerprint
     from .hand_over import Lookups, Result
+    from .streams import StreamGuard
 
 logger = logging.getLogger("raft_config")
 
@@ -404,6 +405,8 @@ class RequestVisitor(Visitor):
     """Whether the middleware must mark the response as private, because the view could not."""
     is_answered = False
     """Set once the response is ready. Later reads, as by a task of the request, are not counted."""
+    streams: StreamGuard | None = None
+    """Set at the first lookup under ASGI. Under WSGI, the workers limit the number of streams."""
 
     @property
     def request(self) -> HttpRequest | None:
@@ -411,7 +414,12 @@ class RequestVisitor(Visitor):
 
     @cached_property
     def request_lookups(self) -> Lookups:
-        return new_lookups(in_request=True)
+        request = self._request
+        if request is not None and hasattr(request, "scope"):
+            from .streams import StreamGuard  # noqa: PLC0415 - only needed under ASGI
+
+            self.streams = StreamGuard(request)
+        return new_lookups(in_request=True, streams=self.streams)
 
     def has_sent(self, request: Any) -> bool:
         """Whether `request` is this visitor's request, or a DRF request that wraps it."""

@@ -4,6 +4,7 @@ import asyncio
 import threading
 from contextlib import ExitStack, suppress
 from contextvars import ContextVar
+from types import SimpleNamespace
 
 import pytest
 from asgiref.local import Local
@@ -16,6 +17,7 @@ from django.http import HttpResponse
 from django.utils.functional import SimpleLazyObject
 
 from raft_config import Conditional, Setting, compat, config
+from raft_config.conf.problem_log import OngoingProblems
 from raft_config.live import hand_over
 from raft_config.middleware import settings_for_visitor
 from raft_config.testing import override_config
@@ -371,3 +373,52 @@ def test_view_sees_the_context_variables_that_context_has_set(give_flag, serve):
 
     give_flag("paid", CONTEXT=context)
     assert serve(view, server=under_asgi) == (True, "bakery", "pro")
+
+
+# -- a later asgiref
+
+
+OWNERS = {
+    "executors": "AsyncToSync",
+    "thread_sensitive_context": "SyncToAsync",
+    "threadlocal": "SyncToAsync",
+    "_restore_context": "asgiref_sync",
+}
+
+
+@pytest.fixture
+def missing_name(request, monkeypatch):
+    """Asgiref itself still needs the name, so it is hidden only from us."""
+    owner = OWNERS[request.param]
+    names = dict(vars(getattr(compat, owner)))
+    del names[request.param]
+    monkeypatch.setattr(compat, owner, SimpleNamespace(**names))
+    monkeypatch.setattr(hand_over, "_logged", OngoingProblems())
+    return request.param
+
+
+@pytest.mark.parametrize("server", [under_wsgi, under_asgi])
+@pytest.mark.parametrize("missing_name", OWNERS, indirect=True)
+def test_lookup_works_without_an_undocumented_name_of_asgiref(
+    give_flag, serve, caplog, server, missing_name
+):
+    def context(_request):
+        tenant.set(current.shop)
+        current.plan = async_to_sync(fetch_plan)()
+        return {"plan": current.plan, "country": lambda: "CH"}
+
+    async def view(_request):
+        current.shop = "bakery"
+        return config.BETA, tenant.get(), current.plan, await fetch_plan()
+
+    give_flag("plan is pro and country is CH", CONTEXT=context)
+    assert serve(view, server=server) == (True, "bakery", "pro", "pro")
+    assert [f"has no {missing_name}," in message for message in caplog.messages] == [True]
+
+
+@pytest.mark.parametrize("missing_name", ["threadlocal", "_restore_context"], indirect=True)
+def test_lookup_keeps_the_requests_connection_as_long_as_its_thread_is_known(
+    give_flag, serve, ada, missing_name
+):
+    give_flag("group is beta")
+    assert serve(user=ada) is True

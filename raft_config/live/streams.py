@@ -1,0 +1,79 @@
+"""Keeps the lookup of a visitor from holding a database connection for as long as a stream is open.
+
+Django closes a request's connection when the response has ended. Under ASGI, thousands of streams
+may be open at once, so one new rule such as "staff" could use up the database's connections.
+
+The site's connection is never closed for this: the view may have an open cursor on it, or LISTEN.
+"""
+
+from __future__ import annotations
+
+import logging
+import sys
+from collections.abc import Callable
+from typing import Any, Final, TypeVar
+
+from django.db import connections
+from django.db.backends.base.base import BaseDatabaseWrapper
+from django.http import HttpRequest
+
+from ..conf.problem_log import OngoingProblems
+from ..process.connections import is_stock
+
+logger = logging.getLogger("raft_config")
+
+Result = TypeVar("Result")
+
+_logged: Final = OngoingProblems()
+
+
+class StreamGuard:
+    """Watches the lookups of one ASGI request, whose response may turn out to be a stream."""
+
+    def __init__(self, request: HttpRequest) -> None:
+        self._request = request
+        self._opened: list[tuple[BaseDatabaseWrapper, Any]] = []
+        """Each connection that a lookup has opened: Django's object, and the driver's."""
+
+    def should_spare(self, alias: str) -> bool:
+        """Whether a lookup should use a connection of its own, rather than open the site's."""
+        if "text/event-stream" not in self._request.META.get("HTTP_ACCEPT", "").lower():
+            return False
+        engine = connections.settings[alias]["ENGINE"]
+        if (
+            f"{engine}.base" not in sys.modules
+        ):  # the site may lack the driver of an unused database
+            return False
+        # Another backend or a wrapper may select the tenant's schema, which ours would lack.
+        connection = connections[alias]
+        return is_stock(type(connection)) and not connection.execute_wrappers
+
+    def call(self, lookup: Callable[[], Result]) -> Result:
+        """Call the lookup, and note which of this thread's connections it opens."""
+        open_before = _open_connections()
+        try:
+            return lookup()
+        finally:
+            for connection in _open_connections():
+                if connection not in open_before:
+                    self._opened.append((connection, connection.connection))
+
+    def warn_if_connection_is_kept(self) -> None:
+        """Called when the response has turned out to be a stream. Warns once for each view."""
+        if not any(connection.connection is opened for connection, opened in self._opened):
+            return
+        match = self._request.resolver_match
+        view_name = match.view_name if match else "a middleware"
+        if _logged.begins(view_name):
+            logger.warning(
+                "Each stream of %s keeps a database connection until it ends, because a setting's "
+                "rule had to look up the visitor. If many can be open at once, call `await "
+                "sync_to_async(close_old_connections)()` before the view returns its response, "
+                "and leave CONN_MAX_AGE at 0.",
+                view_name,
+            )
+
+
+def _open_connections() -> list[BaseDatabaseWrapper]:
+    in_use = connections.all(initialized_only=True)
+    return [connection for connection in in_use if connection.connection is not None]

@@ -1,0 +1,192 @@
+"""A rule that needs the visitor does not make each open stream keep a database connection."""
+
+import asyncio
+
+import pytest
+from asgiref.sync import ThreadSensitiveContext, async_to_sync, sync_to_async
+from django.contrib.auth.models import User
+from django.db import close_old_connections, connection, connections
+from django.http import HttpResponse, StreamingHttpResponse
+from django.test import AsyncClient, Client
+from django.urls import path
+
+from raft_config import Conditional, Setting, config
+from raft_config.conf.problem_log import OngoingProblems
+from raft_config.flags import flag_required
+from raft_config.live import hand_over, streams
+from raft_config.testing import override_config
+
+EVENTS = "text/event-stream"
+WARNING = "keeps a database connection"
+
+
+def stream(value):
+    async def events():
+        yield str(value)
+
+    return StreamingHttpResponse(events())
+
+
+async def ticker(_request):
+    return stream(config.BETA)
+
+
+async def awaiting(_request):
+    return stream(await config.aread("BETA"))
+
+
+@flag_required("BETA")
+async def flagged(_request):
+    return stream(value=True)
+
+
+def download(_request):
+    return stream(config.BETA)
+
+
+async def closing(_request):
+    value = config.BETA
+    await sync_to_async(close_old_connections)()
+    return stream(value)
+
+
+async def querying(_request):
+    await User.objects.acount()
+    return stream(config.BETA)
+
+
+async def page(_request):
+    return HttpResponse(config.BETA)
+
+
+VIEWS = [ticker, awaiting, flagged, download, closing, querying, page]
+urlpatterns = [path(f"{view.__name__}/", view, name=view.__name__) for view in VIEWS]
+
+
+@pytest.fixture(autouse=True)
+def _site(settings, monkeypatch):
+    settings.ROOT_URLCONF = __name__
+    settings.RAFT_CONFIG = {"SETTINGS": {"BETA": Setting(default=False)}}
+    monkeypatch.delenv("DJANGO_ALLOW_ASYNC_UNSAFE", raising=False)
+    monkeypatch.setattr(hand_over, "BUSY_SECONDS", 30)
+    monkeypatch.setattr(hand_over, "LOOKUP_SECONDS", 30)
+    monkeypatch.setattr(streams, "_logged", OngoingProblems())
+    with override_config(BETA=Conditional(value=False, when={"staff": True})):
+        yield
+
+
+def logged_in_client():
+    client = AsyncClient()
+    client.force_login(User.objects.create(username="ada", is_staff=True))
+    return client
+
+
+async def body_of(response):
+    if not response.streaming:
+        return response.text
+    return b"".join([part async for part in response.streaming_content]).decode()
+
+
+def close_if_open():
+    was_open = connection.connection is not None
+    connection.close()
+    return was_open
+
+
+@pytest.fixture
+def listen(transactional_db):
+    """A function that returns a view's text, and whether the response left with a connection.
+
+    As under an ASGI server, each request has a new thread, which has no connection yet.
+    """
+    client = logged_in_client()
+
+    async def request(view, accept, prepare):
+        async with ThreadSensitiveContext():
+            await sync_to_async(prepare)()
+            response = await client.get(f"/{view.__name__}/", headers={"Accept": accept})
+            has_connection = await sync_to_async(close_if_open)()
+            return await body_of(response), has_connection
+
+    def get(view, accept="*/*", prepare=lambda: None):
+        return asyncio.run(request(view, accept, prepare))
+
+    return get
+
+
+@pytest.mark.parametrize("accept", [EVENTS, "application/json, Text/Event-Stream;q=0.9"])
+def test_event_stream_has_its_flag_and_no_connection(listen, caplog, accept):
+    assert listen(ticker, accept) == ("True", False)
+    assert caplog.messages == []
+
+
+def test_event_stream_that_has_a_connection_is_looked_up_on_it(listen, monkeypatch, caplog):
+    monkeypatch.delattr(hand_over, "own_connection")
+    assert listen(querying, EVENTS) == ("True", True)
+    assert caplog.messages == []
+
+
+def test_event_stream_needs_no_driver_for_an_unused_database(listen, monkeypatch, caplog):
+    unused = {**connections.settings["default"], "ENGINE": "django.db.backends.oracle"}
+    with monkeypatch.context() as patch:
+        patch.setitem(connections.settings, "unused", unused)
+        assert listen(ticker, EVENTS) == ("True", False)
+    assert caplog.messages == []
+
+
+def use_another_backend():
+    stock = connections["default"]
+    connections["default"] = type("Tenants", (type(stock),), {})(stock.settings_dict)
+
+
+def wrap_queries():
+    connection.execute_wrappers.append(lambda execute, *query: execute(*query))
+
+
+@pytest.mark.parametrize("prepare", [use_another_backend, wrap_queries])
+def test_connection_that_may_select_a_tenant_is_used_for_an_event_stream(listen, caplog, prepare):
+    assert listen(ticker, EVENTS, prepare) == ("True", True)
+    assert WARNING in caplog.text
+
+
+def test_each_view_whose_stream_keeps_a_connection_is_logged_once(listen, caplog):
+    views = [ticker, awaiting, flagged, download]
+    for view in views * 2:
+        assert listen(view) == ("True", True)
+    assert [record.args for record in caplog.records] == [(view.__name__,) for view in views]
+    assert WARNING in caplog.text
+
+
+def streaming_middleware(_get_response):
+    return download
+
+
+def test_stream_of_a_middleware_is_logged_too(listen, settings, caplog):
+    settings.MIDDLEWARE = [*settings.MIDDLEWARE, f"{__name__}.streaming_middleware"]
+    assert listen(page) == ("True", True)
+    assert f"Each stream of a middleware {WARNING}" in caplog.text
+
+
+def test_stream_that_follows_the_advice_is_not_logged(listen, caplog, monkeypatch):
+    monkeypatch.setitem(connection.settings_dict, "CONN_MAX_AGE", 0)
+    assert listen(closing) == ("True", False)
+    assert caplog.messages == []
+
+
+def test_page_is_looked_up_on_its_own_connection_and_is_not_logged(listen, caplog):
+    assert listen(page) == ("True", True)
+    assert caplog.messages == []
+
+
+def test_stream_under_wsgi_is_left_alone(transactional_db, caplog):
+    client = Client()
+    client.cookies = logged_in_client().cookies
+    connection.close()
+    client.get("/ticker/", headers={"Accept": EVENTS})
+    assert (close_if_open(), caplog.messages) == (True, [])
+
+
+def test_event_stream_sees_the_user_in_the_transaction_of_a_test(db, caplog):
+    client = logged_in_client()
+    response = async_to_sync(client.get)("/ticker/", headers={"Accept": EVENTS})
+    assert (async_to_sync(body_of)(response), caplog.messages) == ("True", [])
