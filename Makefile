@@ -57,8 +57,8 @@ check: $(INSTALLED)
 	@$(PYTHON) -m tools.messages --check
 	@echo "== pages: the generated docs match the code"
 	@$(PYTHON) -m tools.pages --check
-	@echo "== mkdocs: the pages, and their links"
-	@$(PYTHON) -m mkdocs build --site-dir $(VENV)/site 2>$(VENV)/mkdocs.log || { cat $(VENV)/mkdocs.log >&2; exit 1; }
+	@echo "== sphinx: the pages, and their links"
+	@$(PYTHON) -m tools.site $(VENV)/site
 	@echo "== pytest: branch coverage of core, state_machine and storage"
 	@$(PYTHON) -m pytest -n 2 -m "not long" $(REPEATABLE) $(COVERED_BY) --cov
 
@@ -75,7 +75,8 @@ bench: $(INSTALLED)
 	$(PYTHON) -m benchmarks
 
 docs: $(INSTALLED)
-	$(PYTHON) -m mkdocs build --quiet
+	rm -rf build/site
+	$(PYTHON) -m tools.site build/site
 	@echo "Open build/site/index.html"
 
 # Taken by the tests that click through the admin; needs a Chromium on the PATH.

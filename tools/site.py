@@ -1,55 +1,99 @@
-"""Hooks of MkDocs: add the pages beside `docs/` to the site, and prepare its tables for phones.
+"""The manual as a site, built by Sphinx with the options in docs/conf.py.
 
-Those pages are in the root, where visitors of the repository look for them. Here they get a URL,
-and links between both places are changed to it. So no page is written twice.
+python -m tools.site FOLDER   build it there; 1 if a link leads nowhere
+
+The pages are written to be read in the repository, so they hold nothing that only Sphinx knows.
+This module copies them into a temporary folder, together with the pages of the root, and adds the
+navigation. That is made from the table in the README.
 """
 
 from __future__ import annotations
 
+import argparse
 import re
-from itertools import cycle
+import shutil
+import subprocess
+import sys
+import tempfile
 from pathlib import Path
-from typing import Any
+from typing import Final
 
-from django.utils.html import strip_tags
-from mkdocs.config.defaults import MkDocsConfig
-from mkdocs.structure.files import File, Files
-
-ROOT = Path(__file__).resolve().parent.parent
-BESIDE = {
+ROOT: Final = Path(__file__).resolve().parent.parent
+ROOT_PAGES: Final = {
     "README.md": "index.md",
     "CONTRIBUTING.md": "contributing.md",
     "CHANGELOG.md": "changelog.md",
     "SECURITY.md": "reporting.md",
 }
-"""In the root -> in the site."""
+"""The name of each page in the root, and its name in the site."""
 
-LINK = re.compile(r"\]\((?:\.\./|docs/)?([^)#:\s]+)(#[^)]*)?\)")
+UNLISTED_PAGES: Final = ("upgrading-a-checkout.md",)
+"""Pages that few readers need. A link leads to them, but the navigation does not."""
 
-
-def on_files(files: Files, config: MkDocsConfig) -> Files:
-    """Add the pages of the root."""
-    for name, address in BESIDE.items():
-        files.append(File.generated(config, address, content=(ROOT / name).read_text("utf-8")))
-    return files
+LINK: Final = re.compile(r"\]\((?:\.\./|docs/)?([^)#:\s]+)(#[^)]*)?\)")
+TABLE_ROW: Final = re.compile(r"^\| (.+?) \| (\[.+) \|$", re.MULTILINE)
 
 
-def on_page_markdown(markdown: str, **_: Any) -> str:
-    """Turn `docs/x.md` and `../README.md` to where they are in the site."""
-    return LINK.sub(_turned, markdown)
+def navigation(root: Path = ROOT) -> dict[str, list[str]]:
+    """The title and the pages of each group: one for each row of the README's table."""
+    _, table = (root / "README.md").read_text("utf-8").split("\n## Documentation\n")
+    groups = {}
+    for purpose, links in TABLE_ROW.findall(table):
+        # A link to a section is a shortcut into a page that another row lists.
+        paths = [path for path, anchor in LINK.findall(links) if not anchor]
+        groups[purpose.capitalize()] = [ROOT_PAGES.get(path, path) for path in paths]
+    return groups
 
 
-def _turned(match: re.Match[str]) -> str:
-    target, anchor = match.groups()
-    return f"]({BESIDE.get(target, target)}{anchor or ''})"
+def build(site: Path, root: Path = ROOT) -> int:
+    """Return Sphinx's exit code. Each warning is an error, such as a page that no group lists."""
+    with tempfile.TemporaryDirectory() as temporary:
+        sources = Path(temporary, "docs")
+        _copy_pages(root, sources)
+        _add_navigation(navigation(root), sources)
+        options = ["--quiet", "--fail-on-warning", "--doctree-dir", Path(temporary, "doctrees")]
+        command = [sys.executable, "-m", "sphinx", *map(str, [*options, sources, site])]
+        return subprocess.run(command, cwd=ROOT, check=False).returncode  # noqa: S603 - our own
 
 
-def on_page_content(html: str, **_: Any) -> str:
-    """Give each cell the title of its column, which docs/site.css shows on a narrow screen."""
-    return re.sub(r"<table>.*?</table>", _with_column_titles, html, flags=re.DOTALL)
+def _copy_pages(root: Path, sources: Path) -> None:
+    shutil.copytree(root / "docs", sources)
+    for name, name_in_site in ROOT_PAGES.items():
+        shutil.copy(root / name, sources / name_in_site)
+    for page in sources.glob("*.md"):
+        text = LINK.sub(_link_in_site, page.read_text("utf-8"))
+        if page.name in UNLISTED_PAGES:
+            text = f"---\norphan: true\n---\n{text}"
+        page.write_text(text, "utf-8")
 
 
-def _with_column_titles(table: re.Match[str]) -> str:
-    headers = re.findall(r"<th\b[^>]*>(.*?)</th>", table[0])
-    titles = cycle(strip_tags(header).replace('"', "&quot;") for header in headers)
-    return re.sub(r"<td\b", lambda _: f'<td data-column="{next(titles)}"', table[0])
+def _link_in_site(link: re.Match[str]) -> str:
+    """In the site, `docs/x.md` and `../README.md` are in the same folder."""
+    path, anchor = link.groups(default="")
+    return f"]({ROOT_PAGES.get(path, path)}{anchor})"
+
+
+def _add_navigation(groups: dict[str, list[str]], sources: Path) -> None:
+    """Give each group a page, because the theme can fold only what is below a page."""
+    group_pages = []
+    for title, pages in groups.items():
+        name = f"to-{title.lower().replace(' ', '-')}.md"
+        contents = _toctree(":maxdepth: 2", pages)
+        (sources / name).write_text(f"# {title}\n{contents}", "utf-8")
+        group_pages.append(name)
+    with (sources / "index.md").open("a", encoding="utf-8") as index:
+        index.write(_toctree(":hidden:", group_pages))
+
+
+def _toctree(option: str, pages: list[str]) -> str:
+    return "\n".join(["", "```{toctree}", option, "", *pages, "```", ""])
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description="Build the manual as a site.")
+    parser.add_argument("folder", type=Path)
+    return build(parser.parse_args().folder.resolve())
+
+
+if __name__ == "__main__":
+    sys.exit(main())

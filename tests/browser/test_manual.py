@@ -1,46 +1,72 @@
-"""The manual, built as a site, can be read without scrolling sideways."""
+"""The manual, built as a site and opened from the disk, as `make docs` suggests."""
 
 from __future__ import annotations
 
-import subprocess
-import sys
-from pathlib import Path
-
 import pytest
+
+from tools.site import build
 
 pytestmark = pytest.mark.long
 
-ROOT = Path(__file__).resolve().parents[2]
-TOO_WIDE = """() => [...document.querySelectorAll('table, .wy-table-responsive, .wy-nav-content')]
+TOO_WIDE = """() => [...document.querySelectorAll('html, .table-wrapper')]
     .filter(element => element.scrollWidth > element.clientWidth + 1)
     .map(element => element.innerText.slice(0, 60))"""
+COLOUR = "element => getComputedStyle(element).color"
 
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory):
     folder = tmp_path_factory.mktemp("site")
-    command = [sys.executable, "-m", "mkdocs", "build", "--quiet", "--site-dir", folder]
-    subprocess.run(command, cwd=ROOT, check=True)  # noqa: S603 - our own
-    (folder / "search/main.js").write_text("")  # it would index the whole manual on each page
+    assert build(folder) == 0
     return folder
 
 
 @pytest.mark.parametrize("width", [1280, 375])
-def test_every_page_and_table_fits_the_window(chromium, site, width):
-    paths = [site / "index.html", *(site / f"{path.stem}.html" for path in ROOT.glob("docs/*.md"))]
+def test_every_page_fits_the_window_and_loads_only_files_of_the_site(chromium, site, width):
     too_wide = {}
-    with chromium.new_page(viewport={"width": width, "height": 800}) as page:
-        for path in paths:
+    loaded = set()
+    with chromium.new_page(viewport={"width": width, "height": 800}, offline=True) as page:
+        page.on("request", lambda request: loaded.add(request.url))
+        for path in site.glob("*.html"):
             page.goto(path.as_uri())
-            page.evaluate("document.fonts.ready")
             if found := page.evaluate(TOO_WIDE):
                 too_wide[path.name] = found
     assert too_wide == {}
+    assert (site / "conditions.html").as_uri() in loaded
+    assert [url for url in loaded if not url.startswith(site.as_uri())] == []
 
 
 def test_cell_has_the_title_of_its_column_on_a_phone(chromium, site):
     with chromium.new_page(viewport={"width": 375, "height": 800}) as page:
         page.goto((site / "cli.html").as_uri())
-        cell = page.get_by_text("ask a second person", exact=True)
+        cell = page.locator("td", has=page.get_by_text("ask a second person", exact=True))
         title = cell.evaluate("cell => getComputedStyle(cell, '::before').content")
     assert title == '"what a script does"'
+
+
+def test_code_has_colours(chromium, site):
+    with chromium.new_page() as page:
+        page.goto((site / "conditions.html").as_uri())
+        block = page.locator(".highlight-python pre").first
+        keyword = block.get_by_text("import", exact=True)
+        assert keyword.evaluate(COLOUR) != block.evaluate(COLOUR)
+
+
+def test_command_is_copied_without_its_prompt_and_its_output(chromium, site):
+    with chromium.new_page(permissions=["clipboard-read", "clipboard-write"]) as page:
+        page.goto((site / "conditions.html").as_uri())
+        block = page.locator(".highlight-console").first
+        command, *output = block.locator("pre").inner_text().splitlines()
+        block.locator(".copybtn").click()
+        copied = page.evaluate("navigator.clipboard.readText()")
+    assert output
+    assert copied.strip() == command.removeprefix("$ ")
+
+
+def test_search_leads_to_a_page(chromium, site):
+    with chromium.new_page(viewport={"width": 1280, "height": 800}) as page:
+        page.goto((site / "index.html").as_uri())
+        page.get_by_placeholder("Search").fill("override_config")
+        page.keyboard.press("Enter")
+        page.locator("#search-results").get_by_text("Testing code that reads settings").click()
+        assert page.url.startswith((site / "testing.html").as_uri())

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import re
 from importlib import import_module
+from itertools import takewhile
 
 import pytest
-import yaml
 
 from raft_config.api.urls import urlpatterns
 from raft_config.management.commands.raft_config import ACTIONS
 from tools.public_names import listed_entries, reference_text
+from tools.site import navigation
 
 from .test_docs import PAGES_OF_DOCS, ROOT, snippets
 
@@ -91,9 +92,19 @@ def test_examples_import_only_public_names():
 
 
 def first_part():
-    """The text of each page of "Your site"."""
-    pages = yaml.safe_load((ROOT / "mkdocs.yml").read_text())["nav"][1]["Your site"]
-    return {page: (ROOT / "docs" / page).read_text() for page in pages}
+    """The text of each guide for a reader with one database: the groups before the cluster's."""
+    groups = navigation()
+    titles = takewhile(lambda title: title != "Build a cluster", groups)
+    pages = {page for title in titles for page in groups[title]}
+    assert {"quickstart.md", "removing.md"} <= pages
+    also_about_clusters = {
+        "comparison.md",
+        "databases.md",
+        "demo.md",
+        "side-effects.md",
+        "upgrading.md",
+    }
+    return {page: (ROOT / "docs" / page).read_text() for page in pages - also_about_clusters}
 
 
 def test_first_part_needs_no_word_of_raft():
