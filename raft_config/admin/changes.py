@@ -80,6 +80,7 @@ class Step:
     _display: Callable[[str | None], str]
     style: HtmlStyle
     is_temporary: bool = False
+    is_expiry: bool = False
 
     @cached_property
     def old(self) -> str:
@@ -190,7 +191,13 @@ class Step:
     @property
     def marked(self) -> str:
         """What happens, as a sentence in HTML."""
-        return summarize(self.name, *self.texts, self.style, is_temporary=self.is_temporary)
+        return summarize(
+            self.name,
+            *self.texts,
+            self.style,
+            is_temporary=self.is_temporary,
+            is_expiry=self.is_expiry,
+        )
 
 
 @dataclass(frozen=True, slots=True)
@@ -334,11 +341,12 @@ def applied_rows(
         may_change = any(change.name in changeable for change in changes)
         # Undoing the end of a temporary value would make that value permanent.
         is_end = changes[0].origin == Origin.EXPIRY
+        steps = [step_of(change.name, change.old, change.new) for change in changes[:MAX_STEPS]]
         yield ChangeRow(
             kind="made",
             index=index,
             author=author_of(changes[0].note, changes[0].name),
-            steps=[step_of(change.name, change.old, change.new) for change in changes[:MAX_STEPS]],
+            steps=[replace(step, is_expiry=is_end) for step in steps],
             may_change=may_change,
             more=len(changes[MAX_STEPS:]),
             can_undo=may_change and not is_end and index not in too_late,

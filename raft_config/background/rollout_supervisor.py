@@ -11,6 +11,7 @@ from __future__ import annotations
 import logging
 import time
 import uuid
+from contextlib import suppress
 from dataclasses import replace
 from typing import Final
 
@@ -103,6 +104,7 @@ def supervise_once(node: Node, now: float, known: dict[str, Rollout]) -> bool:
             if current and current.rollout == rollout:
                 _judge(node, current, now)
     if stored:
+        _restore_marker(node)
         return True
     is_cleared = _clear_marker(node, now)
     return not is_cleared
@@ -235,6 +237,18 @@ def _thin_out(points: tuple[Point, ...]) -> tuple[Point, ...]:
     slice_seconds = total_seconds / (MAX_POINTS / 2) or 1.0
     last_by_slice = {(point.step, point.at // slice_seconds): point for point in points}
     return tuple(last_by_slice.values())
+
+
+def _restore_marker(node: Node) -> None:
+    """Set the record ROLLOUTS again if the end of a temporary roll-out has removed it.
+
+    The other roll-outs still need it: it tells each new process to supervise them.
+    """
+    if DatabaseMachine(node.config.database).values([ROLLOUTS]):
+        return
+    note = build_note("", "", Origin.MAINTENANCE)
+    with suppress(RaftConfigError):  # the next round tries again
+        delivery.send(Command(uuid.uuid4().hex, {ROLLOUTS: "true"}, note=note))
 
 
 def _clear_marker(node: Node, now: float) -> bool:

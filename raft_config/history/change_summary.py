@@ -22,6 +22,7 @@ from django.utils.text import capfirst
 from django.utils.translation import gettext as _
 from django.utils.translation import ngettext
 
+from ..live.rollout import Rollout
 from ..live.setting_state import SettingState, state_in
 from ..schema import MASK, Setting, display, shorten
 from ..schema.conditions import Condition
@@ -97,11 +98,17 @@ PLAIN: Final = Style()
 
 
 def summarize(
-    name: str, old: str | None, new: str | None, style: Style = PLAIN, *, is_temporary: bool = False
+    name: str,
+    old: str | None,
+    new: str | None,
+    style: Style = PLAIN,
+    *,
+    is_temporary: bool = False,
+    is_expiry: bool = False,
 ) -> str:
     """Describe the change between two encoded values of a setting. None stands for the default."""
     before, after = state_in(name, old), state_in(name, new)
-    clauses = list(_Summarizer(before, after, style, is_temporary).clauses())
+    clauses = list(_Summarizer(before, after, style, is_temporary, is_expiry).clauses())
     more = len(clauses) - style.max_clauses
     if more > 0:
         text = ngettext("and %(more)s more", "and %(more)s more", more)
@@ -126,6 +133,8 @@ class _Summarizer:
     style: Style
     is_temporary: bool
     """Whether the new value is known to have an end."""
+    is_expiry: bool
+    """Whether the change is known to be the end of a temporary value."""
 
     def clauses(self) -> Iterator[_Clause]:
         """Yield the clauses of the summary. There is always at least one."""
@@ -179,13 +188,22 @@ class _Summarizer:
             yield _Clause(_("roll-out continued") if is_continued else _("roll-out started"))
         elif new and old and old.is_paused and not new.is_paused:
             yield _Clause(_("roll-out continued"))
+        elif old and not new and self.is_expiry:
+            yield _Clause(_("roll-out stopped"))
         elif old and not new and self.is_temporary:
-            yield _Clause(_("roll-out interrupted"))
+            # The last step of a roll-out with an end looks like a temporary value that gives
+            # everybody the new value. Only the comment tells them apart.
+            if not self._gives_everybody(old):
+                yield _Clause(_("roll-out interrupted"))
         elif old and not new and old.is_taken_back_by(new_text):
             yield _Clause(_("roll-out taken back"))
         elif old and not new:
             is_finished = old.is_finished_by(new_text)  # otherwise it may only be interrupted
             yield _Clause(_("roll-out finished") if is_finished else _("roll-out stopped"))
+
+    def _gives_everybody(self, rollout: Rollout) -> bool:
+        drops_rules = len(self.after.cases) < len(self.before.cases)
+        return drops_rules and rollout.is_finished_by(self.after.value_text)
 
     def _describe_rules(self, old: Side, new: Side) -> Iterator[_Clause]:
         """Describe the new rules from top to bottom, and then the rules that were removed."""

@@ -34,6 +34,7 @@ from ..schema.strict_json import ROLLOUT, parse_cases, parse_json, parse_typed, 
 from ..state_machine import (
     ChangeRequest,
     Note,
+    Origin,
     Pending,
     PlannedChange,
     Record,
@@ -224,6 +225,13 @@ class SettingState:
         """The state that remains when all temporary values have ended."""
         return self.end.returns.lasting if self.end else self
 
+    @property
+    def unfinished_rollout(self) -> Rollout | None:
+        """The roll-out in progress, or one that goes on when a temporary value has ended."""
+        if self.rollout or self.end is None:
+            return self.rollout
+        return self.end.returns.unfinished_rollout
+
     def has_value_of(self, other: SettingState) -> bool:
         """Whether both have the same value and conditions. A salt or a roll-out does not count."""
         return self._comparable == other._comparable
@@ -322,7 +330,9 @@ def is_rule_edit(before: SettingState, after: SettingState) -> bool:
 
 
 def is_take_back(change: Record) -> bool:
-    """Whether this history row restored the value that the setting had before its roll-out."""
+    """Whether a person or the guard restored the value from before a roll-out with this row."""
+    if change.origin == Origin.EXPIRY:
+        return False
     before, after = before_and_after(change)
     return before.rollout is not None and before.rollout.is_taken_back_by(after.value_text)
 

@@ -139,7 +139,12 @@ class Message:
         for name, texts in [*self.changes.items()][:count]:
             if len(texts) > 1:
                 value = changed_value(
-                    name, texts[0], texts[1], width, is_temporary=bool(self.expires_at)
+                    name,
+                    texts[0],
+                    texts[1],
+                    width,
+                    is_temporary=bool(self.expires_at),
+                    is_expiry=self.note.origin == Origin.EXPIRY,
                 )
             elif texts:
                 value = coming_value(name, self.present.get(name), texts[0], width)

@@ -9,10 +9,17 @@ from ..schema import display, display_text, setting_of, shorten
 
 
 def changed_value(
-    name: str, old: str | None, new: str | None, width: int, *, is_temporary: bool = False
+    name: str,
+    old: str | None,
+    new: str | None,
+    width: int,
+    *,
+    is_temporary: bool = False,
+    is_expiry: bool = False,
 ) -> str:
     """Describe the change between two encoded values. None stands for the default."""
-    sentence = summarize(name, old, new, Style(width=width), is_temporary=is_temporary)
+    style = Style(width=width)
+    sentence = summarize(name, old, new, style, is_temporary=is_temporary, is_expiry=is_expiry)
     return shorten(sentence, 4 * width)
 
 

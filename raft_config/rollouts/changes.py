@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
-from datetime import timedelta
+from datetime import timedelta, timezone
 from typing import TYPE_CHECKING, Any, Final
 
 from django.core.exceptions import ValidationError
 from django.utils.translation import gettext as _
 
+from .._time import datetime_at
 from ..exceptions import ConflictError, InvalidCommandError, SchemaError, noop
-from ..history.states import current_states
+from ..history.states import current_state, current_states
 from ..live.cache import latest
 from ..live.rollout import MIN_REQUESTS, Rollout, Step, finished, widened
 from ..live.setting_state import SettingState, state_in
@@ -29,6 +30,7 @@ from ..writing.building.command_builder import (
     Author,
     encoded,
     known_setting,
+    move_needed,
 )
 from ..writing.building.unknown_parts import require_known_rules, unreadable_rules_error
 from ..writing.forecasting.rule_warnings import who_keeps_new_value
@@ -63,6 +65,8 @@ class RolloutChange(ChangePlan):
 
     action: str
     expected_index: int | None = None
+    replaces: tuple[int, ...] = ()
+    """The roll-out's end, if it is taken back while a shorter temporary value interrupts it."""
 
     @property
     def stops(self) -> bool:
@@ -89,15 +93,24 @@ class RolloutChange(ChangePlan):
         if not self.stops:
             return super().make(author)
         try:
-            return delivery.send(self.unapproved_command(author), author.timeout_seconds)
+            return delivery.send(self.prepare_unapproved(author), author.timeout_seconds)
         except ConflictError:  # A step was taken just now. Stop the roll-out all the same.
             new_plan = plan_action(self.names[0], self.action, expected_index=self.expected_index)
             return new_plan.make(author.after_conflict())
 
-    def unapproved_command(self, author: Author) -> Command:
+    def prepare_unapproved(self, author: Author) -> Command:
+        """Return the command, after moving a temporary value from a former name to the present one.
+
+        Otherwise that value would keep its index, and a second node could take the same step.
+        """
+        if self.expires_at and (move := move_needed(self.names, author.user, switched=())):
+            delivery.send(move, author.timeout_seconds)
         # A take-back is not validated: visitors outside the roll-out have had that value all along.
         values = Encoded(dict(self.texts), {}) if self.action == TAKE_BACK else self.encoded()
         return gate.with_summary(self.command(author, values), self.summary)
+
+    def _command_for(self, texts: Mapping[str, str]) -> Command:
+        return replace(super()._command_for(texts), replaces=self.replaces)
 
 
 @hides_secrets
@@ -114,7 +127,8 @@ def start(
     """Give `value` to the visitors of each step in turn, and then to everybody; return the index.
 
     A step is a condition and how long it lasts: `("10 %", "1d")`. With `min_requests`, every step
-    with a share waits for evidence. Raises as `config.set`.
+    with a share waits for evidence. At `expires_at`, the previous value returns, even if the
+    roll-out has finished by then. Raises as `config.set`.
     """
     delivery.read_latest(name, options.get("timeout_seconds"))
 
@@ -231,7 +245,7 @@ def command_for(current: RolloutStatus, action: str, author: Author) -> Command:
         plan = _plan_take_back(current, current.rollout.before_without_shares)
     else:
         plan = _plan_for(current, action)
-    return plan.unapproved_command(author)
+    return plan.prepare_unapproved(author)
 
 
 def _under_way(name: str, expected_index: int | None) -> RolloutStatus:
@@ -248,7 +262,6 @@ def _plan_for(current: RolloutStatus, action: str) -> RolloutChange:
     rollout = current.rollout
     if action == TAKE_BACK:
         return _plan_take_back(current, rollout.before)
-    plan = RolloutChange({}, expected={name: current.index}, action=action)
     if current.state == INTERRUPTED:
         problem = noop(
             "The roll-out of %(name)s goes on when its temporary value has ended. Until then it "
@@ -258,6 +271,11 @@ def _plan_for(current: RolloutStatus, action: str) -> RolloutChange:
     if current.state == OFF:
         problem = noop("The roll-out of %(name)s is held while the setting is switched off.")
         raise InvalidCommandError(problem, name=name)
+    plan = RolloutChange({}, expected={name: current.index}, action=action)
+    if end := current_state(name).end:
+        # Each change needs an end of its own. Resuming the old one would keep the value's index, so
+        # two nodes could both take the step. The old end stays in the schedule, for an undo.
+        plan = replace(plan, expires_at=datetime_at(end.at, timezone.utc), nests=end.interrupts)
     if action != NEXT:
         rollout = replace(rollout, is_paused=action == PAUSE)
         summary = _("Roll-out paused.") if rollout.is_paused else _("Roll-out continued.")
@@ -286,9 +304,11 @@ def _plan_take_back(current: RolloutStatus, restored_text: str | None) -> Rollou
         expected={name: current.index},
         action=TAKE_BACK,
         summary=f"{reason} {remaining}".strip(),
-        # Keep a temporary value running, unless it would keep giving some visitors the new value.
-        nests=current.state == INTERRUPTED and not current.is_within_temporary_value,
     )
+    # Keep a temporary value running, unless it would keep giving some visitors the new value.
+    if current.state == INTERRUPTED and not current.is_within_temporary_value:
+        own_ends = [end.schedule_id for value, end in current_state(name).running if value.rollout]
+        plan = replace(plan, nests=True, replaces=tuple(own_ends))
     if restored_text is None:
         return replace(plan, reset=(name,))
     return replace(plan, texts={name: restored_text})

@@ -58,7 +58,7 @@ class RolloutState(StrEnum):
     TAKEN_BACK = "taken back"
     """The setting is as it was before."""
     ENDED = "ended"
-    """Another change of the setting has ended the roll-out."""
+    """Another change of the setting has ended the roll-out, or its `expires_at` has passed."""
 
 
 RUNNING, PAUSED, OFF, INTERRUPTED, FINISHED, TAKEN_BACK, ENDED = RolloutState
@@ -105,6 +105,8 @@ class RolloutStatus:
     changes: tuple[Record, ...]
     """The roll-out's records in the history, oldest first."""
     progress: Progress
+    has_expired: bool = False
+    """Whether it has ended because its `expires_at` has passed."""
     verdict: Verdict = field(init=False)
     """The guard's judgement of this step's counts."""
     _estimate: Estimate = field(init=False, repr=False)
@@ -160,7 +162,7 @@ class RolloutStatus:
         if self.state != INTERRUPTED:
             return False
         running = current_state(self.name).running
-        kept = [case for value, _end in running for case in value.cases]
+        kept = [case for value, _end in running if not value.rollout for case in value.cases]
         return any(case in kept for case in state_in(self.name, self.text).cases[-1:])
 
     @property
@@ -259,6 +261,8 @@ class RolloutStatus:
         }
 
     def __str__(self) -> str:
+        if self.has_expired:
+            return _("Ended at its scheduled time.")
         summary = f"{STATES[self.state]}."
         return summary if self.is_over else f"{summary} {self.rollout.step_in_words}."
 
@@ -270,6 +274,7 @@ def status(name: str) -> RolloutStatus | None:
     index = setting.index
     rows = records.recent(name, SEARCHED_CHANGES)
     rollout = setting.rollout
+    has_expired = False
     if rollout is None:
         # Go back to the change that replaced the last roll-out.
         since_then = list(takewhile(lambda row: not before_and_after(row)[0].rollout, rows))
@@ -281,6 +286,7 @@ def status(name: str) -> RolloutStatus | None:
         if rollout is None:
             return None
         state = _final_state(name, rows[0], rollout, since_then)
+        has_expired = _has_expired(state, rows[0], since_then)
     elif setting.is_off:
         state = OFF
     elif rollout.is_paused:
@@ -302,13 +308,14 @@ def status(name: str) -> RolloutStatus | None:
     return RolloutStatus(
         name=name,
         rollout=rollout,
-        state=state,
+        state=ENDED if has_expired else state,
         text=text,
         index=index,
         share=watched_share(rollout, text),
         since=since,
         changes=tuple(reversed(changes)),
         progress=Tallies(alias).progress(rollout.id),
+        has_expired=has_expired,
     )
 
 
@@ -347,16 +354,30 @@ def _changed_at(index: int, alias: str) -> float:
     return times.filter(index__gte=index).first() or time.time()
 
 
+def _has_expired(state: RolloutState, change: Record, later: Sequence[Record]) -> bool:
+    """Whether the roll-out that `change` replaced had an end, which has passed."""
+    if state != FINISHED:
+        return change.origin == Origin.EXPIRY
+    _before, final = before_and_after(change)
+    for row in reversed(later):
+        _before, following = before_and_after(row)
+        if not following.has_value_of(final):
+            return row.origin == Origin.EXPIRY
+    return False
+
+
 def _final_state(
     name: str, change: Record, rollout: Rollout, later: Sequence[Record]
 ) -> RolloutState:
     """How the roll-out that `change` replaced has ended. `later` are the changes after it."""
     if is_take_back(change):
         return TAKEN_BACK
-    if _has_rollout(current_state(name).lasting, rollout):
+    returning = current_state(name).unfinished_rollout
+    if returning and returning.id == rollout.id:
         return INTERRUPTED
     # A take-back during a temporary value either ends that value...
-    if later and rollout.is_taken_back_by(later[-1].new) and find_end_id(change):
+    was_changed_since = later and later[-1].origin != Origin.EXPIRY
+    if was_changed_since and rollout.is_taken_back_by(later[-1].new) and find_end_id(change):
         return TAKEN_BACK
     # ...or changes only the value that is restored when the temporary value ends.
     for plan in records.plans(names=[name], after_index=change.index):

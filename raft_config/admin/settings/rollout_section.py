@@ -19,7 +19,7 @@ from ...rollouts.progress import FINISHED, INTERRUPTED, STATES, TAKEN_BACK, Roll
 from ...schema.conditions import parse_condition
 from ...schema.conditions.localized import phrase
 from ...schema.formatting import duration_in_words
-from ...state_machine import Record
+from ...state_machine import Origin, Record
 from ...storage.tallies import Point
 from ...writing.forecasting.rule_warnings import who_keeps_new_value
 from ..changes import author_of
@@ -151,6 +151,8 @@ def _guard_note(rollout_status: RolloutStatus) -> VerdictNote:
 def _event(change: Record) -> str:
     """Describe a change for the roll-out's log. For steps and take-backs, the comment does."""
     before, after = before_and_after(change)
+    if change.origin == Origin.EXPIRY and not after.rollout:  # it has the last step's comment
+        return _("Ended at its scheduled time.")
     comment = comment_in_words(change.note)
     if is_rule_edit(before, after):
         sentence = _("The other rules were edited.")

@@ -9,6 +9,7 @@ from django.core.management.base import CommandError
 from django.utils.translation import gettext as _
 
 from ...exceptions import noop
+from ...history.states import current_state
 from ...live.cache import latest
 from ...rollouts import changes
 from ...rollouts.progress import RolloutStatus, status, under_way
@@ -134,13 +135,16 @@ def _lines(progress: RolloutStatus) -> Iterator[str]:
 
 def _notes(progress: RolloutStatus) -> Iterator[str]:
     if progress.is_over:
-        if progress.changes:
+        if progress.changes and not progress.has_expired:
             yield progress.changes[-1].note.comment
         return
     if waiting_for := progress.waiting_for:
         yield from (waiting_for, progress.advice)
     elif progress.due_at:
         yield _("The step lasts until %s.") % local_time(progress.due_at)
+    state = current_state(progress.name)
+    if state.rollout and state.end:
+        yield _("The roll-out ends %s, and the previous value returns.") % local_time(state.end.at)
     if not waiting_for and progress.tally.rollout:
         yield progress.verdict.reason
     if progress.tally.rollout and progress.counts not in progress.verdict.reason:

@@ -120,8 +120,8 @@ def _state_to_keep(loaded: Loaded, name: str, starts_at: float | None) -> Settin
         if end.at > starts_at:
             at_start = temporary
             break
-    if at_start.conditional and state.lasting.rollout:
-        return state_in(name, state.lasting.rollout.before)
+    if at_start.conditional and at_start.unfinished_rollout:
+        return state_in(name, at_start.unfinished_rollout.before)
     return at_start
 
 

@@ -257,7 +257,9 @@ class _Change:
             yield from self._describe_steps(new)
         if new or not old:
             return
-        if self.trial.own.until:
+        own = self.trial.own
+        goes_on_later = any(span.state.rollout == old for span in self.trial.timeline.after(own))
+        if own.until and goes_on_later:
             text = _("The roll-out of %(name)s and its guard stop until this change ends.")
             yield self._consequence(ConsequenceKind.ROLLOUT_ENDED, text)
         elif old.is_finished_by(self.after.value_text):
@@ -270,7 +272,7 @@ class _Change:
     def _ends_rollout(self) -> Consequence:
         name = self.wording.name(self.name)
         text = _("This change ends the roll-out of %s, and its guard.") % name
-        if rollout := self.before.lasting.rollout:
+        if rollout := self.before.unfinished_rollout:
             text = f"{text} {who_keeps_new_value(rollout, self.after)}".strip()
         return Consequence(ConsequenceKind.ROLLOUT_ENDED, self.name, text)
 

@@ -1,0 +1,271 @@
+"""A roll-out that is started with `expires_at` keeps its end, whatever happens to it before."""
+
+from __future__ import annotations
+
+import pytest
+from django.contrib.auth.models import User
+
+from raft_config import Conditional, approvals, config, history, proposals, rollouts
+from raft_config.conf import get_config
+from raft_config.exceptions import AwaitingApprovalError, ConflictError
+from raft_config.notify.messages import Message
+from raft_config.rollouts import changes
+from raft_config.schema import Setting
+from raft_config.state_machine import ROLLOUTS
+from raft_config.storage.state_machine import DatabaseMachine
+from raft_config.writing.planning.reverts import plan_restore
+from raft_config.writing.planning.undo import plan_undo
+from raft_config.writing.sending import delivery
+from tests.cli.conftest import run
+
+from ..support.rollouts import Supervisor
+from .sales import at, in_admin, made, preview, save, timeline, warnings
+
+pytestmark = pytest.mark.usefixtures("deploy", "wait")
+
+STEPS = [("10 %", "1h"), ("50 %", "1h")]
+UNTIL_ITS_END = "is the roll-out of 3 until 9h, then 5."
+EXPIRED = ("ended", "Ended at its scheduled time.")
+
+
+def start(name="FEE", value=3, *, end=9, **options):
+    return rollouts.start(name, value, STEPS, guard=False, expires_at=at(end), **options)
+
+
+def finish():
+    rollouts.next_step("FEE")
+    return rollouts.next_step("FEE")
+
+
+def end_id():
+    (end,) = history.scheduled()
+    return end.schedule_id
+
+
+def state(name="FEE"):
+    status = rollouts.status(name)
+    return status.state, str(status)
+
+
+def notified():
+    """What a notification says about the latest change."""
+    change = history.changes(names=["FEE"])[0]
+    expires_at = history.timeline("FEE").spans[0].end
+    texts = {"FEE": (change.old, change.new)}
+    message = Message("setting.changed", change.index, change.note, texts, expires_at=expires_at)
+    return message.text.splitlines()[1]
+
+
+def test_each_automatic_step_keeps_the_end(wait):
+    start()
+    wait(1)
+    Supervisor().poll()
+    assert (state()[1], timeline()) == ("Running. Step 2 of 2: 50 %.", UNTIL_ITS_END)
+    wait(2)
+    Supervisor().poll()
+    assert (state()[0], timeline()) == ("finished", "is 3 until 9h, then 5.")
+
+    wait(9)
+
+    assert (config.FEE, config.source("FEE"), state()) == (5, "default", EXPIRED)
+
+
+@pytest.mark.parametrize("action", [rollouts.pause, rollouts.unpause, rollouts.next_step])
+def test_action_of_a_person_keeps_the_end(action, wait):
+    start()
+    action("FEE")
+    assert timeline() == UNTIL_ITS_END
+
+    wait(9)
+
+    assert (timeline(), state()) == ("stays 5.", EXPIRED)
+    assert notified().startswith("FEE: Roll-out stopped; ")
+
+
+def test_last_step_says_that_the_rollout_is_finished_and_when_the_value_ends():
+    start()
+    rollouts.next_step("FEE")
+    last_step = changes.plan_action("FEE", changes.NEXT)
+
+    assert preview(last_step)[1:] == [
+        "period: In force at once, until 9h.",
+        "rollout: The roll-out of FEE is finished.",
+        "returns: Then back to 5.",
+        "timeline: FEE is 3 until 9h, then 5.",
+    ]
+    made(last_step)
+    assert notified() == "FEE: Removed 50 %; 5 → 3"
+
+
+@pytest.mark.parametrize("sale", [3, Conditional(20)])
+def test_sale_at_the_last_step_is_still_called_an_interruption(sale):
+    rollouts.start("FEE", 3, STEPS[:1])
+    config.set("FEE", sale, expires_at=at(2))
+    assert notified().startswith("FEE: Roll-out interrupted; ")
+
+
+def test_finished_rollout_without_an_end_stays_finished_after_a_sale(wait):
+    start(end=None)
+    finish()
+    config.set("FEE", 20, expires_at=at(2))
+    wait(2)
+    assert state() == ("finished", "Finished.")
+
+
+def test_command_shows_the_end(wait):
+    start()
+    assert "The roll-out ends " in run("rollout", "FEE", "--next").out
+    wait(9)
+    shown = run("rollout", "FEE").out
+    assert "Ended at its scheduled time." in shown
+    assert "Step 2 of 2" not in shown  # the end has the comment of the last step
+
+
+def test_admin_does_not_call_the_end_a_take_back(admin_client, wait):
+    start()
+    wait(9)
+    for page in ("storedvalue/rollout/?name=FEE", "storedvalue/", "change/"):
+        shown = admin_client.get(f"/admin/raft_config/{page}").text
+        assert "FEE" in shown
+        assert "taken back" not in shown.lower()
+    shown = admin_client.get("/admin/raft_config/storedvalue/rollout/?name=FEE").text
+    assert shown.count("Ended at its scheduled time.") == 3  # summary, verdict and event
+
+
+@pytest.mark.parametrize(
+    "stop", [lambda: rollouts.take_back("FEE"), lambda: proposals.end_now(end_id()).index]
+)
+def test_take_back_leaves_nothing_scheduled_and_its_undo_has_the_end_again(stop):
+    start()
+    rollouts.next_step("FEE")
+    index = stop()
+    assert (timeline(), state()[0], history.scheduled()) == ("stays 5.", "taken back", [])
+
+    made(plan_undo(index))
+    rollouts.unpause("FEE")
+
+    assert timeline() == UNTIL_ITS_END
+
+
+@pytest.mark.parametrize("go_back", [plan_undo, lambda index: plan_restore(index - 1)])
+def test_return_to_an_earlier_step_keeps_the_end(go_back):
+    start()
+    made(go_back(finish()))
+    assert (state()[1], timeline()) == ("Paused. Step 2 of 2: 50 %.", UNTIL_ITS_END)
+
+
+def test_scheduled_start_keeps_the_end(wait):
+    start(apply_at=at(1))
+    wait(1)
+    finish()
+    assert timeline() == "is 3 until 9h, then 5."
+
+
+def test_switch_off_keeps_the_end(wait):
+    start()
+    config.switch_off("FEE")
+    config.resume("FEE")
+    finish()
+    assert timeline() == "is 3 until 9h, then 5."
+    start("BANNER", "sale")
+    rollouts.next_step("BANNER")
+    config.switch_off("BANNER")
+
+    wait(9)
+    config.resume("BANNER")
+
+    assert (timeline("BANNER"), state("BANNER")) == ("stays none.", EXPIRED)
+
+
+def test_approved_step_keeps_the_end(deploy):
+    start()
+    deploy(FEE=Setting(5, approval=True))
+    ada, bob = (User.objects.create_superuser(name) for name in ("ada", "bob"))
+
+    with pytest.raises(AwaitingApprovalError) as waiting:
+        rollouts.next_step("FEE", user=ada, comment="Why not")
+    approvals.approve(waiting.value.number, user=bob)
+
+    assert (state()[1], timeline()) == ("Running. Step 2 of 2: 50 %.", UNTIL_ITS_END)
+
+
+def test_edit_of_the_value_says_that_it_ends_the_rollout():
+    start()
+    (warning, *_others) = warnings(in_admin(20, None, 9))
+    assert warning.startswith("This change ends the roll-out of FEE, and its guard.")
+    proposals.edit_schedule(end_id(), {"FEE": 20})
+    assert state() == ("ended", "Ended by another change.")
+
+
+def test_rollout_that_another_sale_has_ended_was_not_taken_back(wait):
+    start()
+    config.set("FEE", 20, expires_at=at(2))
+    wait(2)
+    assert state() == ("ended", "Ended by another change.")
+
+
+def test_cancelled_end_does_not_come_back_with_a_step():
+    start()
+    proposals.keep_for_good(end_id())
+    finish()
+    assert timeline() == "stays 3."
+
+
+def test_shorter_sale_interrupts_it(wait):
+    start()
+    save(Conditional(20), None, 2)
+    assert state()[0] == "interrupted"
+    wait(2)
+    finish()
+    assert timeline() == "is 3 until 9h, then 5."
+
+
+def test_take_back_during_a_shorter_sale_leaves_only_the_sale(wait):
+    start()
+    save(Conditional(20), None, 2)
+    rollouts.take_back("FEE")
+    assert (state()[0], timeline()) == ("taken back", "is 20 until 2h, then 5.")
+    wait(2)
+    assert state()[0] == "taken back"
+
+
+def test_longer_sale_that_it_interrupts_goes_on_afterwards(wait):
+    start(apply_at=at(1))
+    save(20, None, 12)
+    wait(1)
+    finish()
+    assert timeline() == "is 3 until 9h, then 20 until 12h, then 5."
+
+
+def test_scheduled_change_does_not_keep_the_share_of_its_step():
+    start()
+    config.set("FEE", 20, apply_at=at(4))
+    assert timeline() == "is the roll-out of 3 until 4h, then 20."
+
+
+def test_only_one_node_takes_a_step_after_a_rename(deploy, wait):
+    config.FEE = 6
+    start()
+    deploy(FEE=None, PRICE=Setting(5, renamed_from="FEE"))
+    status = rollouts.status("PRICE")
+    first, second = (changes.command_for(status, changes.NEXT, changes.Author()) for _ in "ab")
+
+    delivery.send(first)
+    with pytest.raises(ConflictError):
+        delivery.send(second)
+
+    assert timeline("PRICE") == "is the roll-out of 3 until 9h, then 6."
+
+
+def test_its_end_does_not_leave_another_rollout_unsupervised(wait):
+    start("BANNER", "sale", end=24)
+    start(end=0.5)
+    wait(0.5)
+    machine = DatabaseMachine(get_config().database)
+    assert not machine.values([ROLLOUTS])
+
+    Supervisor().poll()
+
+    marker = machine.values([ROLLOUTS])[ROLLOUTS]
+    Supervisor().poll()
+    assert machine.values([ROLLOUTS])[ROLLOUTS] == marker  # it is written only once
