@@ -3,16 +3,20 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Mapping
 from typing import Any, Final
 
 from django.utils import translation
+from django.utils.translation import gettext as _
 from rest_framework.request import Request
 from rest_framework.response import Response
 
+from .. import permissions
 from ..exchange import import_export
 from ..exchange.omissions import Omission
+from ..exchange.settings_file import GivenValue, SettingsFile
 from ..live.cache import latest
-from . import answers, inputs, parsing
+from . import answers, inputs, parsing, problems
 from .base import SettingsView, uncached
 from .openapi import conditional_read, operation
 from .writes import WritingView
@@ -52,6 +56,17 @@ def _warning_header(omissions: list[Omission]) -> str:
     return ", ".join(f"299 - {json.dumps(text)}" for text in texts)
 
 
+def _refuse_dry_run_in_file(content: object, user: Any) -> None:
+    """The body is the file, so `dry_run` there would be skipped, and the rest imported for real."""
+    if not (isinstance(content, Mapping) and content.get("dry_run")):
+        return
+    option = SettingsFile({"dry_run": GivenValue(content["dry_run"])})
+    _values, unknown = option.values_for(permissions.viewable(user))
+    if unknown:
+        problem = _("The body is the file to import. Send this in the URL: ?dry_run=true.")
+        raise problems.invalid({"dry_run": [problem]})
+
+
 class ImportView(WritingView):
     parser_classes = (parsing.FileParser,)
 
@@ -61,10 +76,11 @@ class ImportView(WritingView):
     def post(self, request: Request) -> Response:
         """Set what the file says as one entry; with `prune`, reset what is set and not in it."""
         prune = self.query.get("prune", False)
+        content = parsing.parse_body(request)
+        if not self.is_dry_run:
+            _refuse_dry_run_in_file(content, request.user)
         self.catch_up()
-        plan = import_export.plan_import_here(
-            parsing.parse_body(request), prune=prune, user=request.user
-        )
+        plan = import_export.plan_import_here(content, prune=prune, user=request.user)
         self.require_changeable(plan.forbidden)
         skipped: dict[str, Any] = {
             "unknown": list(plan.unknown),

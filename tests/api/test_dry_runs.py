@@ -148,3 +148,25 @@ def test_option_in_the_body_of_a_delete_is_noticed_with_the_content_type_of_curl
 def test_option_in_the_url_of_a_put_is_pointed_to_the_body(api):
     refusal = problem(api.put("MAX_ITEMS/?dry_run=true", {"value": 30}), 400, "invalid")
     assert "belong in its body" in refusal["errors"]["dry_run"][0]
+
+
+def test_option_in_the_file_of_an_import_is_pointed_to_the_url(api):
+    body = {"MAX_ITEMS": 30, "dry_run": True}
+    refusal = problem(api("POST", "import/", body), 400, "invalid")
+    assert "in the URL" in refusal["errors"]["dry_run"][0]
+    assert api("POST", "import/?dry_run=true", body).data["dry_run"]
+    assert config.meta.index == 0
+
+
+def test_false_option_in_the_file_of_an_import_is_only_an_unknown_name(api):
+    answer = api("POST", "import/", {"MAX_ITEMS": 30, "dry_run": False}).data
+    assert (config.MAX_ITEMS, answer["unknown"]) == (30, ["dry_run"])
+
+
+def test_setting_with_the_name_of_the_option_can_be_imported(api, settings):
+    settings.RAFT_CONFIG = {
+        **settings.RAFT_CONFIG,
+        "SETTINGS": {"DRY_RUN": (False, "Send no mail")},
+    }
+    assert api("POST", "import/", {"dry_run": True}).status_code == 200
+    assert config.DRY_RUN is True
