@@ -552,11 +552,18 @@ class Codec(Generic[T]):
         return cast("T", cleaned), text
 
     def _clean_rule_value(self, condition: str, value: Any) -> Any:
+        from ..conf.translation import localized_message  # noqa: PLC0415 - not with settings.py
+
         if not isinstance(value, UnreadableValue):
             require_known_rule(condition)
             return self._clean(plain_value(value))[0]
-        if value.stored_type != self.kind.stored:  # under this type, it would mean something else
-            raise validation_error(value.problem)
+        # Under another type, every value except None would mean something else.
+        if value.stored_type != self.kind.stored and value.raw is not None:
+            problem = noop(
+                "has the rule “%(condition)s”, whose value %(problem)s. Correct or remove that rule"
+            )
+            reason = localized_message(value.problem)
+            raise SchemaError(problem, condition=schema.shorten(condition, 60), problem=reason)
         return value
 
     @cached_property

@@ -24,7 +24,7 @@ from typing import Any, NamedTuple
 
 from django.utils.translation import gettext as _
 
-from ..exceptions import SchemaError
+from ..exceptions import SchemaError, noop
 from ..state_machine import has_conditions
 from .conditions import Condition, Conditional, parse_condition
 from .setting import Setting
@@ -76,6 +76,8 @@ def _with_rules(setting: Setting[Any], text: str, base: Reading) -> Reading:
             value = setting.load(stored_type, raw)
         except SchemaError as error:
             problem = error.with_traceback(None)
+            if raw is None and not setting.nullable:
+                problem = SchemaError(noop("is None, which this setting does not allow"))
             value = UnreadableValue(stored_type, raw, problem, is_masked=bool(base.problem))
         cases.append((plain_if_known(condition), value))
     fields = unknown_fields_in(text)

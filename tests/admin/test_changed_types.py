@@ -6,6 +6,7 @@ from io import StringIO
 
 import pytest
 from django.core import checks
+from django.core.exceptions import ValidationError
 from django.core.management import call_command
 from django.utils import timezone
 
@@ -20,11 +21,16 @@ Size = enum.Enum("Size", {"SMALL": "s", "LARGE": "l"})
 
 
 @pytest.fixture
-def retype(settings):
+def declare(settings):
     def declare(setting):
         declared = {"KEY": setting, "LIMIT": Setting(10)}
         settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
 
+    return declare
+
+
+@pytest.fixture
+def retype(declare):
     def retype(value, setting, **when):
         plain = value.value if isinstance(value, Conditional) else value
         declare(Setting(type(plain)()))
@@ -45,6 +51,25 @@ def test_migrate_names_a_value_that_cannot_be_read(retype):
     said = StringIO()
     call_command("migrate", skip_checks=False, stdout=said, stderr=said)
     assert "The value of KEY that is stored has an item that is not of type int" in said.getvalue()
+
+
+def test_new_value_keeps_a_rule_that_gives_none_under_a_type_without_none(declare):
+    declare(Setting(5, type=int | None))
+    config.KEY = Conditional(7, {"staff": None})
+    declare(Setting(5.0))
+    assert "“staff” is skipped, because its value is None, which" in warnings()[0]
+
+    config.KEY = 7.5
+
+    assert config.context(staff=True).KEY == 7.5
+    declare(Setting(5.0, type=float | None))
+    assert (config.KEY, config.context(staff=True).KEY) == (7.5, None)
+
+
+def test_new_value_names_the_rule_that_cannot_be_kept(retype):
+    retype(Conditional(7, {"staff": 2**53 + 1}), Setting(5.0))
+    with pytest.raises(ValidationError, match="has the rule “staff”, whose value is too large"):
+        config.KEY = 7.5
 
 
 def test_the_check_looks_at_rules_and_scheduled_changes(retype):
