@@ -110,7 +110,8 @@ def obstacle() -> str:
 
 def _ring(error_class: type[SchemaError]) -> tuple[Fernet, ...]:
     if problem := obstacle():
-        raise error_class(f"is a secret, which {problem}")
+        clause = problem.removesuffix(".")  # the sentence that quotes it adds the full stop
+        raise error_class(f"is a secret, which {clause}")
     return _fernets(get_config().encryption_keys)
 
 

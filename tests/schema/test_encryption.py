@@ -24,6 +24,7 @@ from raft_config.schema import (
     needs_reencryption,
     problems,
 )
+from raft_config.schema.codec import validation_error
 
 FIRST = "the first key of the tests, 32 characters"
 SECOND = "the second key of the tests, as long as it"
@@ -77,6 +78,12 @@ def test_without_keys_a_secret_is_neither_written_nor_read():
         with pytest.raises(SchemaError, match="token_urlsafe"):
             PASSWORD.decode(text)
         assert PASSWORD.decode_or_default(text) == ""
+
+
+def test_message_about_missing_keys_ends_in_one_full_stop():
+    with keys(), pytest.raises(SchemaError) as refusal:
+        PASSWORD.encode("hunter2")
+    assert validation_error(refusal.value).messages[0].endswith(" to every node.")
 
 
 def test_missing_cryptography_is_reported_with_the_package_to_install(monkeypatch):
