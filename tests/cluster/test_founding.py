@@ -12,6 +12,7 @@ from raft_config.cluster.operate.backup import take_backup
 from raft_config.cluster.operate.join import Joining
 from raft_config.cluster.report.finding_types import Level
 from raft_config.core.events import Drain
+from raft_config.core.state import NodeState
 from raft_config.exceptions import MembershipError
 from raft_config.state_machine import decode_command
 from raft_config.writing.sending.leader_client import Attempts
@@ -60,6 +61,22 @@ def check_waiting(sites, node_id, condition):
     (about_a,) = [finding for finding in others if finding.subject == "node a"]
     assert WHY[condition] in about_a.text
     assert not any("raft_recover" in finding.remedy for finding in (summary, *others))
+
+
+@pytest.mark.parametrize(("leader", "is_logged"), [(None, True), ("a", False)])
+def test_node_that_a_leader_has_reached_does_not_log_that_it_waits_to_found(
+    sites, caplog, monkeypatch, leader, is_logged
+):
+    caplog.set_level("INFO", "raft_config")
+    sites.stop("a")
+    sites.start("b")
+    with sites.on("b"):
+        node = sites.running["b"]
+        joining = Joining(node)
+        before_the_leader = node.state
+        monkeypatch.setattr(NodeState, "leader_id", leader)
+        assert not joining._may_found(before_the_leader)
+    assert ("before it founds a cluster" in caplog.text) == is_logged
 
 
 def orders():

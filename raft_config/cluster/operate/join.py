@@ -200,6 +200,8 @@ class Joining:
 
     def _log_waiting(self, unknown: dict[str, PeerAnswer]) -> None:
         """Log which peers this node waits for, and why. Warn only if one rejects requests."""
+        if self._node.state.leader_id not in (None, self._node.node_id):
+            return  # a leader has reached this node, perhaps while it was asking its peers
         refuses = any(answer.refuses for answer in unknown.values())
         names = ", ".join(unknown)
         # Error messages vary, so a different message alone is not logged again.
