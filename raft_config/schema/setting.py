@@ -10,10 +10,9 @@ from dataclasses import dataclass, fields, replace
 from datetime import date, datetime
 from functools import cached_property, wraps
 from types import UnionType
-from typing import TYPE_CHECKING, Any, Literal, TypedDict, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Literal, Protocol, TypedDict, TypeVar, overload
 
 from django.core.exceptions import ValidationError
-from django.utils.functional import Promise
 from django.utils.timezone import get_default_timezone
 from django.utils.translation import override
 
@@ -37,6 +36,17 @@ TextListKind = Literal["list[email]", "list[url]", "list[URL]", "list[colour]"]
 
 class ValueReader:
     """The base of `Settings`. Tells type checkers that a `Setting` attribute returns its value."""
+
+
+class Translation(Protocol):
+    """A lazy translation, for type checkers.
+
+    Django's `Promise` would not do: without django-stubs, mypy takes it for `Any`, which matches
+    every default. Neither method is enough alone: `str` has one, and an amount of money the other.
+    """
+
+    def __radd__(self, other: str, /) -> str: ...
+    def __mod__(self, other: Any, /) -> str: ...
 
 
 class Options(TypedDict, total=False):
@@ -172,7 +182,7 @@ class Setting(Codec[T]):
         @overload
         def __init__(
             self: Setting[str],
-            default: Promise,
+            default: Translation,
             help_text: Text = "",
             type: str | None = None,
             **more: Unpack[Options],

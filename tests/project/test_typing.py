@@ -29,6 +29,7 @@ from enum import Enum
 from typing import Any
 
 from django import forms
+from django.utils.translation import gettext_lazy
 from typing_extensions import assert_type
 
 from raft_config import approvals, config, exchange, proposals, rollouts
@@ -63,12 +64,16 @@ class Shop(Settings, prefix="S_", group="Shop"):
     DAYS = Setting((), "help", type=list[dt.date])
     MODES = Setting(None, type=list[Mode])
     COPIES = Setting([], type="list[email]")
+    GREETING = Setting(gettext_lazy("Hello"))
+    FEE = Setting(Decimal(1))
 
     @classmethod
     def clean(cls, values: Mapping[str, Any]) -> None: ...
 
 
 assert_type(Shop.MAX_ITEMS, int)
+assert_type(Shop.GREETING, str)
+assert_type(Shop.FEE, Decimal)
 assert_type(Shop.OPEN, bool)
 assert_type(Shop.LIMIT, int | None)
 assert_type(Shop.QUOTA, int | None)
@@ -201,6 +206,37 @@ def test_mypy_knows_the_type_of_each_value(project, tmp_path):
     assert done.returncode == 1, done.stdout + done.stderr
     found = re.findall(r"^(.*?):(\d+): error", done.stdout, re.MULTILINE)
     assert {(name, int(line)) for name, line in found} == WRONG_LINES, done.stdout
+
+
+WITHOUT_STUBS = """\
+from decimal import Decimal
+
+from raft_config import Setting, Settings
+
+
+class Money:
+    def __radd__(self, other: object) -> "Money": ...
+
+
+class Shop(Settings):
+    MAX_ITEMS = Setting(20, "help")
+    OPEN = Setting(True)
+    TITLE = Setting("Shop")
+    FEE = Setting(Decimal(1))
+    PRICE = Setting(Money())
+
+
+reveal_type((Shop.MAX_ITEMS, Shop.OPEN, Shop.TITLE, Shop.FEE, Shop.PRICE))
+"""
+
+
+@pytest.mark.long
+def test_mypy_knows_the_types_without_django_stubs(tmp_path):
+    (tmp_path / "shop.py").write_text(WITHOUT_STUBS)
+    options = ("--no-site-packages", "--ignore-missing-imports", "--follow-imports=silent")
+    done = run("mypy", *options, f"--cache-dir={CACHE}_without_stubs", "shop.py", cwd=tmp_path)
+    revealed = done.stdout.replace("builtins.", "")
+    assert '"tuple[int, bool, str, decimal.Decimal, shop.Money]"' in revealed, done.stderr
 
 
 @pytest.mark.long
