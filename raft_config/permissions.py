@@ -194,3 +194,20 @@ def create_group_permissions(
         ],
         ignore_conflicts=True,
     )
+
+
+def granted_without_group() -> list[str]:
+    """The codenames of the permissions that somebody has for a group that is not declared."""
+    if not installed_apps.is_installed("django.contrib.auth"):
+        return []
+    in_use = set()
+    for setting in schema.declared().values():
+        in_use.update(group_codename(action, setting.group_id) for action in _VIEWING)
+    permission = installed_apps.get_model("auth", "Permission")
+    of_groups = permission.objects.filter(content_type__app_label=APP, codename__contains="_group_")
+    granted = set()
+    # Groups and users have permissions, but a project's own user model may not.
+    for relation in permission._meta.related_objects:  # noqa: SLF001 - Django's own API
+        held = of_groups.filter(**{f"{relation.name}__isnull": False})
+        granted.update(held.values_list("codename", flat=True).distinct())
+    return sorted(granted - in_use)

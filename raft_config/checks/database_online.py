@@ -13,8 +13,9 @@ from django.utils import translation
 
 from .. import schema
 from ..conf import ETCD, RaftConfig, name_of
+from ..live.setting_state import ignored_changes
 from ..models import Node, ScheduledChange, StoredValue
-from ..state_machine import inner_texts
+from ..state_machine import Value, inner_texts
 from ..storage.local.files import is_in_memory
 from ..storage.queries import select
 from ..storage.vendors import MySQL, PostgreSQL, SQLite
@@ -283,14 +284,34 @@ def check_stored_values_can_be_read(config: RaftConfig) -> Iterator[CheckMessage
         )
 
 
+@checks.add
+def check_former_names_have_no_later_value(config: RaftConfig) -> Iterator[CheckMessage]:
+    """W064: older code has changed a renamed setting after a rollback, and that is ignored."""
+    if schema.problems() or not _has_value_tables(config):
+        return
+    rows = StoredValue.objects.using(config.database).values_list("name", "text", "index")
+    stored = {name: Value(text, index) for name, text, index in rows}
+    for former_name, name in ignored_changes(stored).items():
+        yield Warning(
+            f"The former name {former_name} has a later value than {name}. That value is ignored.",
+            hint=f"`manage.py raft_config stale` shows both. Set {name} if you want the later one; "
+            "otherwise run `stale --prune`, once no older code is running.",
+            id="raft_config.W064",
+        )
+
+
+def _has_value_tables(config: RaftConfig) -> bool:
+    tables = connection_of(config).introspection.table_names()
+    needed = {model._meta.db_table for model in (StoredValue, ScheduledChange)}  # noqa: SLF001
+    return needed <= {*tables}
+
+
 def _stored_texts(config: RaftConfig) -> Iterator[tuple[str, str | None, int | None]]:
     """Yield (name, encoded value, schedule id or None) for stored and scheduled values.
 
     `migrate` may not have run yet, so this reads only columns that the first release had.
     """
-    tables = connection_of(config).introspection.table_names()
-    needed = {model._meta.db_table for model in (StoredValue, ScheduledChange)}  # noqa: SLF001
-    if not needed <= {*tables}:
+    if not _has_value_tables(config):
         return
     stored = dict(StoredValue.objects.using(config.database).values_list("name", "text"))
     for name, text in schema.resolve(stored).items():

@@ -8,9 +8,11 @@ from types import SimpleNamespace
 
 import pytest
 from django.apps import apps
-from django.db import connection
+from django.contrib.auth.models import Group, Permission, User
+from django.core.checks import run_checks
+from django.db import OperationalError, connection
 
-from raft_config import config, history
+from raft_config import Conditional, config, history, permissions
 from raft_config.cluster.operate.backup import take_backup
 from raft_config.core.events import Propose
 from raft_config.management.cli.terminal import local_time
@@ -158,6 +160,77 @@ def test_doctor_mentions_undeclared_values_without_failing(deploy):
     assert "not declared: GONE, LATER. " in hint
     do("stale", "--prune")
     assert hints() == []
+
+
+def doctor_says(code):
+    return [line for line in run(command="raft_doctor").lines if code in line]
+
+
+def later_value_warnings():
+    found = run_checks(tags=["raft_config"], databases=["default"])
+    return [message.msg for message in found if message.id == "raft_config.W064"]
+
+
+def test_change_under_a_former_name_after_a_rollback_is_reported_until_it_is_settled(deploy):
+    deploy(NEW=Setting(1, renamed_from="OLD"))
+    config.NEW = 30
+    deploy(OLD=Setting(1))
+    config.OLD = 55
+    deploy(NEW=Setting(1, renamed_from="OLD"))
+
+    assert config.NEW == 30
+    assert later_value_warnings() == [
+        "The former name OLD has a later value than NEW. That value is ignored."
+    ]
+    assert doctor_says("W064")
+    former, ignored = run("stale").lines
+    assert former == "OLD: the former name of NEW: 55"
+    assert ignored.endswith("--prune deletes it. NEW has the value: 30")
+    assert run("stale", "--json").json["ignored"] == ["OLD"]
+    config.NEW = 55
+    assert later_value_warnings() == []
+
+
+@pytest.mark.parametrize(
+    ("changes", "is_reported"),
+    [
+        ([("OLD", "set", 2)], False),
+        ([("OLD", "set", 2), ("NEW", "set", 3)], False),
+        ([("NEW", "set", 2), ("OLD", "set", 2)], False),
+        ([("NEW", "set", 2), ("OLD", "set", 2), ("OLD", "switch_off")], True),
+    ],
+)
+def test_former_name_is_reported_only_for_a_later_change_that_differs(deploy, changes, is_reported):
+    deploy(OLD=Setting(1), NEW=Setting(1))
+    for name, method, *values in changes:
+        getattr(config, method)(name, *(Conditional(value, {"staff": 9}) for value in values))
+    deploy(NEW=Setting(1, renamed_from="OLD"))
+    assert bool(later_value_warnings()) == is_reported
+    assert len(run("stale").lines) == 1 + is_reported
+
+
+def test_doctor_names_the_granted_permissions_of_a_renamed_group(deploy):
+    deploy(A=Setting(1, group="Prices", approval=True), B=Setting(1, group="Look"))
+    permissions.create_group_permissions(apps.get_app_config("raft_config"))
+    granted = ["change_group_prices", "change_group_look", "view_storedvalue", "view_group"]
+    editors = Group.objects.create(name="Editors")
+    editors.permissions.set(Permission.objects.filter(codename__in=granted))
+    ada = User.objects.create(username="ada")
+    ada.user_permissions.set(Permission.objects.filter(codename="approve_group_prices"))
+    assert doctor_says("permission") == []
+
+    deploy(A=Setting(1, group="Money"), B=Setting(1, group="Look"))
+
+    (finding,) = doctor_says("permission-without-group")
+    assert ": approve_group_prices, change_group_prices. " in finding
+
+
+def test_doctor_says_if_it_cannot_read_the_permissions(monkeypatch):
+    def fail():
+        raise OperationalError
+
+    monkeypatch.setattr(permissions, "granted_without_group", fail)
+    assert doctor_says("permissions-not-checked")
 
 
 def test_stale_shows_the_rules_that_it_would_remove(deploy):

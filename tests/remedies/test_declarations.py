@@ -101,6 +101,25 @@ def test_rule_is_corrected_after_its_group_was_renamed(alone: Cluster) -> None:
     wait_for(Operator(alone).is_healthy)
 
 
+@pytest.mark.follows("permission-without-group")
+def test_editors_get_the_permission_of_a_renamed_group(alone: Cluster) -> None:
+    def grant_only(codename: str) -> None:
+        script = (
+            "from django.contrib.auth.models import Group, Permission; "
+            "editors, _ = Group.objects.get_or_create(name='Editors'); "
+            f"editors.permissions.set([Permission.objects.get(codename={codename!r})])"
+        )
+        alone.do("a", "migrate")
+        alone.do("a", "shell", "-c", script)
+
+    deploy(alone, "a", declaring(FEE="5, group='Fees'"))
+    grant_only("change_group_fees")
+    deploy(alone, "a", declaring(FEE="5, group='Money'"))
+    assert "change_group_fees" in await_finding(alone, "a", "permission-without-group")["text"]
+    grant_only("change_group_money")
+    wait_for(Operator(alone).is_healthy)
+
+
 @pytest.mark.follows("unreadable-schedule")
 def test_scheduled_value_of_an_earlier_type_is_scheduled_again(alone: Cluster) -> None:
     change(alone, "set", "BANNER=Cake", "--apply-at", "+1d")

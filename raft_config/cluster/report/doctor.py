@@ -18,7 +18,7 @@ from typing import Any, Final
 from django.core.checks import WARNING, run_checks
 from django.db import Error as DatabaseFailure
 
-from ... import __version__, history
+from ... import __version__, history, permissions
 from ...conf.translation import localized_message
 from ...core.state import PROTOCOL_VERSION
 from ...exceptions import ConfigurationError, PeerRejectedError, RaftConfigError
@@ -182,6 +182,7 @@ def _check_values(node: Node, declarations: DeclarationComparison) -> Iterator[F
         if rules := loaded.conditions_of(name):
             with_rules[name] = rules
     yield from _check_names(node, with_rules)
+    yield from _check_permissions(node)
     yield from _check_scheduled_values(loaded.declared, declarations)
     if undeclared := find_stale().removed:
         yield findings.UNDECLARED_VALUES("settings", names=", ".join(undeclared))
@@ -209,6 +210,20 @@ def _check_names(node: Node, with_rules: Mapping[str, Conditional]) -> Iterator[
         return
     for name, sentences in missing_names(with_rules).items():
         yield findings.MISSING_NAMES(name, name=name, problem=" ".join(sentences))
+
+
+def _check_permissions(node: Node) -> Iterator[Finding]:
+    """Look for the permissions of renamed groups. They may be in another database."""
+    if _silence_of(node, permissions.granted_without_group):
+        yield findings.PERMISSIONS_NOT_CHECKED("permissions")
+        return
+    try:
+        codenames = permissions.granted_without_group()
+    except DatabaseFailure:
+        yield findings.PERMISSIONS_NOT_CHECKED("permissions")
+        return
+    if codenames:
+        yield findings.PERMISSION_WITHOUT_GROUP("permissions", names=", ".join(codenames))
 
 
 def _check_scheduled_values(

@@ -9,7 +9,8 @@ from django.utils.translation import ngettext
 
 from ...conf.translation import localized_message
 from ...exceptions import noop
-from ...schema import declared, stubs
+from ...live.setting_state import ignored_changes
+from ...schema import declared, resolve, stubs
 from ...state_machine import Origin, Rewrite, Scheduled
 from ...writing.answering.outcomes import Outcome, write
 from ...writing.planning.maintenance import (
@@ -81,6 +82,8 @@ def _stale_data(stale: StaleNames) -> dict[str, object]:
             scheduled[name] = [row.schedule_id for row in rows]
     if scheduled:
         data["scheduled"] = scheduled
+    if ignored := ignored_changes(stale.state.values):
+        data["ignored"] = list(ignored)
     return data
 
 
@@ -97,9 +100,22 @@ def _stale_lines(stale: StaleNames) -> list[str]:
     for name in stale.removed:
         lines.append(line(removed, name, name))
         lines += [_scheduled_line(name, row) for row in stale.scheduled_for(name)]
-    lines += [line(renamed, old, name) for old, name in stale.renamed.items()]
+    ignored = ignored_changes(stale.state.values)
+    for old, name in stale.renamed.items():
+        lines.append(line(renamed, old, name))
+        if old in ignored:
+            lines.append(_ignored_line(name, stale))
     lines += [unsalted % name for name in stale.unsalted]
     return lines
+
+
+def _ignored_line(name: str, stale: StaleNames) -> str:
+    text = _(
+        "This value is ignored, although it was saved later, and --prune deletes it. %(name)s has "
+        "the value: %(value)s"
+    )
+    in_use = resolve(stale.state.values)[name]
+    return "  " + text % {"name": name, "value": text_line(name, in_use.text)}
 
 
 def _scheduled_line(name: str, row: Scheduled) -> str:

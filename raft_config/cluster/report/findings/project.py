@@ -74,6 +74,21 @@ NAMES_NOT_CHECKED: Final = replace(
     text=noop("The site's database does not answer, so the names in rules were not checked."),
     remedy=DATABASE_HANGS,
 )
+PERMISSION_WITHOUT_GROUP: Final = warning(
+    "permission-without-group",
+    noop("These permissions are granted, but no setting has their group any more: %(names)s."),
+    noop(
+        "If the group was renamed, run `manage.py migrate`, and grant the permissions of its new "
+        "name. Then revoke these."
+    ),
+)
+"""A [permission](permissions.md) is named after its group of settings, so the editors of a renamed
+group get a 403. Do not revoke the old one while you may still roll back.
+"""
+PERMISSIONS_NOT_CHECKED: Final = ok(
+    "permissions-not-checked",
+    noop("The permissions for groups of settings could not be read, so they were not checked."),
+)
 OTHER_APPROVALS: Final = warning(
     "other-approvals",
     noop("Node %(node)s declares other settings with approval=True than this node."),
