@@ -47,6 +47,14 @@ class Override:
     async def __aexit__(self, *_: object) -> None:
         self.end()
 
+    def enable(self) -> None:
+        """Start the override again, if it has ended."""
+        self.__enter__()
+
+    def disable(self) -> None:
+        """End the override before the test ends."""
+        self.end()
+
     def __call__(self, decorated: T) -> T:
         self.end()
         return self._override(decorated)

@@ -50,13 +50,22 @@ class override_config:  # noqa: N801 - named like Django's override_settings
         self._ends.append(functools.partial(state.remove_layer, layer))
 
     def __exit__(self, *_: object) -> None:
-        remove_layer = self._ends.pop()
-        remove_layer()
+        if self._ends:  # `disable` may have ended the override already
+            remove_layer = self._ends.pop()
+            remove_layer()
 
     async def __aenter__(self) -> None:
         self.__enter__()
 
     async def __aexit__(self, *_: object) -> None:
+        self.__exit__()
+
+    def enable(self) -> None:
+        """Start the override without a block. It lasts until `disable`, even beyond the test."""
+        self.__enter__()
+
+    def disable(self) -> None:
+        """End the override. Nothing happens if it is not in force."""
         self.__exit__()
 
     def __call__(self, decorated: T) -> T:

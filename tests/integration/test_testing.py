@@ -18,12 +18,14 @@ from django.db import connection
 from django.template import Context, Template
 from django.test import SimpleTestCase
 
-from raft_config import config
+from raft_config import config, pytest_plugin
 from raft_config.exceptions import InvalidCommandError
 from raft_config.schema import Setting
 from raft_config.testing import override_config
 
 ROOT = Path(__file__).resolve().parents[2]
+
+override_raft_config = pytest_plugin.override_raft_config
 
 
 @pytest.fixture(autouse=True)
@@ -262,6 +264,24 @@ def test_unittest_class_whose_set_up_fails_leaves_nothing_behind():
 
 
 # -- a project of its own, under pytest
+
+
+def test_override_can_be_disabled_within_its_block():
+    override = override_config(MAX_ITEMS=3)
+    with override_config(MAX_ITEMS=4):
+        with override:
+            override.disable()
+            assert config.MAX_ITEMS == 4
+        assert config.MAX_ITEMS == 4
+
+
+def test_override_of_the_fixture_can_be_enabled_and_disabled(override_raft_config):
+    override = override_raft_config(MAX_ITEMS=3)
+    seen = []
+    for action in (override.enable, override.disable, override.enable, override.disable):
+        action()
+        seen.append(config.MAX_ITEMS)
+    assert seen == [3, 20, 3, 20]
 
 
 PROJECT = """
