@@ -1,12 +1,15 @@
-"""The declarations that `import_constance` and `import_waffle` print."""
+"""The declarations and the notes that `import_constance` and `import_waffle` print."""
 
 from __future__ import annotations
 
+from pathlib import Path
+
 import pytest
+from constance import LazyConfig
 from constance import settings as constance
 from constance.backends.memory import MemoryBackend
 
-from raft_config import Conditional, config
+from raft_config import Conditional, Setting, config
 from raft_config.management.cli.copied_values import declarations_to_paste
 
 from .conftest import run
@@ -61,3 +64,108 @@ def test_dry_run_lists_the_code_that_needs_constance(monkeypatch, tmp_path, name
     notes = run("--dry-run", "--json", command="import_constance").json["notes"]
 
     assert [note.partition(": ")[0] for note in notes] == ["report.py:2", "migrations/0001.py:1"]
+
+
+@pytest.fixture
+def constance_site(monkeypatch, tmp_path):
+    monkeypatch.setattr(constance, "CONFIG", {"MAX_ITEMS": (30, "")})
+    monkeypatch.setattr(constance, "BACKEND", "constance.backends.memory.MemoryBackend")
+    monkeypatch.setattr(MemoryBackend, "_storage", {})
+    monkeypatch.chdir(tmp_path)
+    Path("manage.py").touch()
+
+
+def notes_on(files):
+    """What a dry run says about these files, by place. Each file is a list of lines."""
+    for name, lines in files.items():
+        Path(name).parent.mkdir(exist_ok=True)
+        Path(name).write_text("\n".join(lines))
+    notes = run("--dry-run", "--json", command="import_constance").json["notes"]
+    return dict(note.split(": ", 1) for note in notes)
+
+
+@pytest.mark.usefixtures("constance_site")
+def test_dry_run_lists_each_use_of_dir_and_its_advice_gives_what_constance_gave(settings):
+    code = [
+        "import constance, inspect; from constance import config as live; from shop import app",
+        "{name: getattr(live, name) for name in dir(live)}",
+        "inspect.getmembers(constance.config)",
+        "constance.admin.config.__dir__()",
+        "dir(config)",
+        "dir(), dir(app.config), dir(live.MAX_ITEMS), print(live), app.__dir__()",
+    ]
+    notes = notes_on({"views.py": code})
+    assert list(notes) == [f"views.py:{line}" for line in (2, 3, 4, 5)]
+    assert all("Write list(config)" in note for note in notes.values())
+
+    settings.RAFT_CONFIG = settings.RAFT_CONFIG | {"SETTINGS": constance.CONFIG}
+    assert list(config) == dir(LazyConfig())
+    assert "set" in dir(config)
+
+
+@pytest.mark.usefixtures("constance_site")
+def test_dry_run_lists_the_uses_of_the_form_and_the_admin_of_constance():
+    admin = [
+        "from constance.admin import Config, ConstanceAdmin as Base, ConstanceForm",
+        "from constance import forms; from shop.models import Config as Own",
+        "class Form(ConstanceForm): pass",
+        "class Other(Mixin, forms.ConstanceForm): pass",
+        "class Admin(Base): pass",
+        "site.unregister([Config])",
+        "class OwnAdmin(ModelAdmin): model = Own",
+    ]
+    starred = [
+        "from constance.admin import *",
+        "class Form(ConstanceForm): pass",
+        "class Admin(ConstanceAdmin): pass",
+    ]
+    notes = notes_on({"admin.py": admin, "starred.py": starred})
+    assert {place: note.split()[3].strip(",.") for place, note in notes.items()} == {
+        "admin.py:3": "form",
+        "admin.py:4": "form",
+        "admin.py:5": "admin",
+        "admin.py:6": "admin",
+        "starred.py:2": "form",
+        "starred.py:3": "admin",
+    }
+
+
+@pytest.mark.usefixtures("constance_site")
+def test_dry_run_lists_each_permission_of_constance_that_the_code_names():
+    files = {
+        "groups.py": ["NAMES = ['view_config', 'view_order', 7]", "filter(codename__in=NAMES)"],
+        "keys.py": ["objects.get_by_natural_key('change_config', app, model)"],
+        "page.html": [
+            "{# {{ perms.constance }} #}{{ perms.constance_like }} constance.change_config",
+            "{% if perms.constance.change_config %}",
+            "{% if 'constance.view_config' in perms %}",
+        ],
+        "urls.py": ["path('config/', views.show, name='view_config')"],
+        "views.py": [
+            "user.has_perm('shop.change_config'), 'Needs constance.change_config'",
+            "permission_required = ['constance.change_config']",
+        ],
+        "migrations/0001.py": ["objects.get(codename='change_config')"],
+    }
+    notes = notes_on(files)
+    assert list(notes) == [
+        *("groups.py:1", "keys.py:1", "page.html:2", "page.html:3", "views.py:2"),
+        "migrations/0001.py:1",
+    ]
+    assert all("names a permission of constance" in note for note in notes.values())
+
+
+@pytest.mark.usefixtures("constance_site")
+def test_secret_that_differs_from_constance_is_named_but_not_shown(settings):
+    constance.CONFIG["KEY"] = ("", "")
+    settings.RAFT_CONFIG = settings.RAFT_CONFIG | {
+        "SETTINGS": {"MAX_ITEMS": (30, ""), "KEY": Setting("", secret=True)},
+        "ENCRYPTION_KEYS": ["0123456789abcdefghijklmnopqrstuvwxyzABCDEFG"],
+    }
+    config.KEY = "our sesame"
+    LazyConfig().KEY = "their sesame"
+
+    output = run(command="import_constance").out
+
+    assert "Different here and in constance: KEY." in output
+    assert "sesame" not in output

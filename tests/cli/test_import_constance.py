@@ -77,8 +77,9 @@ def test_what_was_changed_here_already_is_left_alone_by_default(project):
         ["raft_config", "get", "MAX_ITEMS"],
     )
     assert left.out.splitlines() == [
-        "MAX_ITEMS: changed here already, skipped (--overwrite copies it)",
-        "Nothing to copy",
+        "Skipped, because another value is stored here: MAX_ITEMS: 40 -> 30",
+        "Nothing was copied",
+        "Different here and in constance: MAX_ITEMS. Add --overwrite to copy from constance.",
     ]
     assert (value.out, other_value.out) == ("40\n", "30\n")
     assert overwritten.out.splitlines()[0] == "MAX_ITEMS: 40 -> 30"

@@ -475,6 +475,38 @@ def test_imported_switches_keep_their_value_when_the_defaults_are_edited(site, s
     assert run("import_waffle", "--overwrite").lines[-1] == "Nothing to copy"
 
 
+def test_second_import_says_that_a_switch_has_changed_in_waffle(site, settings):
+    switches = apps.get_model("waffle.Switch").objects
+    switches.create(name="closed", active=False)
+    declare(settings, CLOSED=False, NEW=False)
+    run("import_waffle")
+    switches.update(active=True)
+    switches.create(name="new", active=True)
+    skipped = "Skipped, because another value is stored here: CLOSED: false -> true"
+    remedy = "Different here and in waffle: CLOSED. Add --overwrite to copy from waffle."
+
+    with_another = run("import_waffle").lines
+    assert with_another[:2] == ["NEW: false -> true", skipped]
+    assert with_another[-2].startswith("Copied 1 ")
+    assert with_another[-1] == remedy
+    alone = run("import_waffle").lines
+    assert [alone[0], *alone[-2:]] == [skipped, "Nothing was copied", remedy]
+    assert config.CLOSED is False
+
+    assert "Different" not in run("import_waffle", "--overwrite").out
+    assert config.CLOSED is True
+
+
+def test_dry_run_lists_the_permissions_of_waffle_that_the_code_names(site):
+    write_code(
+        "user.has_perm('waffle.change_flag')",
+        "Permission.objects.get(codename='change_config'), dir(config), 'waffle.views'",
+    )
+    notes = run("import_waffle", "--dry-run", "--json").json["notes"]
+    (note,) = [note for note in notes if note.startswith("manage.py")]
+    assert note.startswith("manage.py:2: this names a permission of waffle.")
+
+
 @pytest.mark.parametrize("kind_that_is_on", ["FLAG", "SWITCH"])
 def test_flag_without_a_row_keeps_the_answer_of_waffle(site, settings, rf, kind_that_is_on):
     setattr(settings, f"WAFFLE_{kind_that_is_on}_DEFAULT", True)
@@ -558,3 +590,21 @@ def test_same_test_passes_with_the_imports_of_either_app(site, rf):
         decorated = overriding.override_flag("new-checkout", active=True)(reading.flag_is_active)
         assert decorated(rf.get("/"), "new-checkout") is True
         assert reading.flag_is_active(rf.get("/"), "new-checkout") is False
+
+
+@pytest.mark.parametrize("name", ["override_flag", "override_switch"])
+def test_overrides_of_either_app_can_be_enabled_and_disabled(site, rf, name):
+    def is_on(reading):
+        if name == "override_switch":
+            return reading.switch_is_active("for-all")
+        return reading.flag_is_active(rf.get("/"), "for-all")
+
+    theirs = (waffle, importlib.import_module("waffle.testutils"))
+    for reading, overriding in (theirs, (flags, testing)):
+        on = getattr(overriding, name)("for-all", active=True)
+        off = getattr(overriding, name)("for-all", active=False)
+        seen = [is_on(reading)]
+        for action in (on.enable, off.enable, off.disable, off.disable, on.disable):
+            action()
+            seen.append(is_on(reading))
+        assert seen == [False, True, False, True, True, False]

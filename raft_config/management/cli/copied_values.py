@@ -27,7 +27,7 @@ from .write_options import catch_up, consequence_lines, plan_options, write
 
 def copy_options(parser: ArgumentParser) -> None:
     parser.add_argument(
-        "--overwrite", action="store_true", help=_("also settings that were changed here already")
+        "--overwrite", action="store_true", help=_("also replace values that are stored here")
     )
     parser.add_argument(
         "--partial", action="store_true", help=_("copy the others if some values cannot be copied")
@@ -59,6 +59,7 @@ def copy_values(
             present |= {**loaded.conditional, **loaded.off}
         plan, problems = _plan(stored, loaded, present, stores_defaults=stores_defaults)
     kept = [name for name in plan.values if plan.expected[name] and not options.overwrite]
+    not_copied = [Difference.of_values(name, present[name], plan.values[name]) for name in kept]
     plan = plan.only(plan.values.keys() - kept)
     is_refused = bool(problems) and not options.partial
     outcome = Outcome(0) if is_refused else write(options, lambda: plan, Origin.IMPORT)
@@ -69,9 +70,8 @@ def copy_values(
         changes = [Difference.of_values(name, present[name], plan.values[name]) for name in names]
 
     lines = difference_lines(changes)
-    lines += [
-        _("%s: changed here already, skipped (--overwrite copies it)") % name for name in kept
-    ]
+    skipped = _("Skipped, because another value is stored here: %s")
+    lines += [skipped % line for line in difference_lines(not_copied)]
     lines += skipped_lines(plan)
     for name, problem in problems.items():
         facts: dict[str, object] = {"name": name, "problem": problem}
@@ -87,10 +87,17 @@ def copy_values(
         ending = _("Copied %(count)d (index %(index)d)") % facts
     elif plan.values:
         ending = _("Nothing was copied: this is a dry run")
+    elif kept:
+        ending = _("Nothing was copied")
     else:
         ending = _("Nothing to copy")
-    data = {"changes": difference_data(changes), "kept": kept, "problems": problems}
     lines += [ending, *consequence_lines(outcome)]
+    if kept:
+        reminder = _(
+            "Different here and in %(app)s: %(names)s. Add --overwrite to copy from %(app)s."
+        )
+        lines.append(reminder % {"app": app, "names": ", ".join(kept)})
+    data = {"changes": difference_data(changes), "kept": kept, "problems": problems}
     terminal.answer({**data, "notes": list(notes), **outcome.as_data()}, lines)
     return Exit.REFUSED if is_refused else Exit.DONE
 

@@ -6,11 +6,29 @@ import ast
 import re
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass, field
+from typing import Final
 
 from django.utils.translation import gettext as _
 
 from ...checks.project_files import ProjectFiles, SourceFile, project_folders
-from ...checks.project_names import FLAG_WORDS, WAFFLE, FlagUse, flag_uses_in, flags_read_in
+from ...checks.project_names import (
+    FLAG_WORDS,
+    WAFFLE,
+    FlagUse,
+    flag_uses_in,
+    flags_read_in,
+    without_comments,
+)
+
+CONSTANCE: Final = "constance"
+
+_CONSTANCE_CODENAMES: Final = ("change_config", "view_config")
+_CONSTANCE_CONFIG: Final = re.compile(r"(constance\.(\w+\.)?)?config")
+_CONSTANCE_FORM: Final = re.compile(r"(constance\.\w+\.)?ConstanceForm")
+_CONSTANCE_ADMIN: Final = re.compile(
+    r"(constance\.admin\.)?ConstanceAdmin|constance\.admin\.Config"
+)
+"""These three match dotted paths. A name without its module may come from `import *`."""
 
 
 @dataclass
@@ -34,6 +52,8 @@ def review_code(app: str, own_models: Collection[str] = ()) -> CodeReview:
     words = [app, *(name.lower() for name in own_models)]
     if app == WAFFLE:
         words += FLAG_WORDS
+    else:
+        words += _CONSTANCE_CODENAMES
     review = CodeReview()
     for file in files.read(*words, with_migrations=True):
         if file.is_migration:
@@ -44,6 +64,10 @@ def review_code(app: str, own_models: Collection[str] = ()) -> CodeReview:
                 review.flags += flags_read_in(file)
                 review.gaps += _unreadable_names(file)
                 findings += _calls_that_differ(file)
+            else:
+                findings += _uses_of_dir(file)
+                findings += _uses_of_constance_admin(file)
+        findings += _named_permissions(file, app)
         review.edits += [f"{file.place(line)}: {text}" for line, text in sorted(set(findings))]
     for path in files.unreadable:
         review.gaps.append(_("Not searched, because it cannot be read: %s") % path)
@@ -110,6 +134,75 @@ def _calls_that_differ(file: SourceFile) -> Iterator[tuple[int, str]]:
                 call.lineno,
                 _("in raft_config, write flag= instead of flag_name=, and remove read_only=."),
             )
+
+
+def _uses_of_dir(file: SourceFile) -> Iterator[tuple[int, str]]:
+    """Constance's `config` lists only its settings as attributes. Ours also lists its methods."""
+    text = _("in raft_config, dir(config) has methods too. Write list(config), or config.all().")
+    for node in file.nodes:
+        if isinstance(node, ast.Call) and _CONSTANCE_CONFIG.fullmatch(
+            _object_listed_by(file, node)
+        ):
+            yield node.lineno, text
+
+
+def _object_listed_by(file: SourceFile, call: ast.Call) -> str:
+    """The dotted path of the object whose attributes the call lists; "" for any other call."""
+    function = file.dotted_path(call.func)
+    if function.endswith(".__dir__"):
+        return function.removesuffix(".__dir__")
+    if function in {"dir", "inspect.getmembers"} and call.args:
+        return file.dotted_path(call.args[0])
+    return ""
+
+
+def _uses_of_constance_admin(file: SourceFile) -> Iterator[tuple[int, str]]:
+    form_text = _(
+        "this uses constance's form, which raft_config does not call. Move its checks to "
+        'validators or RAFT_CONFIG["CLEAN"].'
+    )
+    admin_text = _(
+        "this uses constance's admin. raft_config has its own pages, where your changes "
+        "do not apply."
+    )
+    for node in file.nodes:
+        if not isinstance(node, ast.expr):
+            continue
+        path = file.dotted_path(node)
+        if _CONSTANCE_FORM.fullmatch(path):
+            yield node.lineno, form_text
+        elif _CONSTANCE_ADMIN.fullmatch(path):
+            yield node.lineno, admin_text
+
+
+def _named_permissions(file: SourceFile, app: str) -> Iterator[tuple[int, str]]:
+    text = _(
+        "this names a permission of %s. Use raft_config.change_storedvalue or "
+        "raft_config.view_storedvalue."
+    )
+    permission = re.compile(rf"{app}\.(add|change|delete|view)_\w+")
+    # Alone, a string such as "view_config" may be anything, such as the name of a URL.
+    has_codenames = app == CONSTANCE and any(map(_is_permission_lookup, file.nodes))
+    for node in file.nodes:
+        if not (isinstance(node, ast.Constant) and isinstance(node.value, str)):
+            continue
+        is_codename = has_codenames and node.value in _CONSTANCE_CODENAMES
+        if is_codename or permission.fullmatch(node.value):
+            yield node.lineno, text % app
+
+    in_template = re.compile(rf"\bperms\.{app}\b|['\"]{permission.pattern}")
+    for number, line in enumerate(without_comments(file.text).split("\n"), 1):
+        if in_template.search(line):
+            yield number, text % app
+
+
+def _is_permission_lookup(node: ast.AST) -> bool:
+    match node:
+        case ast.keyword(arg=str(keyword)):
+            return "codename" in keyword
+        case ast.Attribute(attr="get_by_natural_key"):
+            return True
+    return False
 
 
 def _is_within(path: str, app: str) -> bool:
