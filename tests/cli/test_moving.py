@@ -240,7 +240,7 @@ def test_site_moves_from_constance(tmp_path):
 
     site.add_settings(ADD_THE_APP)
     site.paste_declarations()
-    (declare_secret,) = site.snippets
+    declare_secret, _tasks = site.snippets
     site.add_settings(declare_secret, ENCRYPTION_KEYS)
     site.next_command()
     assert "sesame" not in site.next_command()
@@ -252,6 +252,50 @@ def test_site_moves_from_constance(tmp_path):
     site.add_settings("INSTALLED_APPS.remove('constance')", "del CONSTANCE_BACKEND")
     assert site.shell(PRINT_VALUES % "raft_config") == "['Corner shop', 30, None]"
     assert site.commands == []
+
+
+WORKER = """
+import sys, constance
+from raft_config import config
+from shop.tasks import rebuild_pages
+print(config.MAX_ITEMS, flush=True)
+for index in sys.stdin:
+    rebuild_pages(index)
+    print(constance.config.MAX_ITEMS, flush=True)
+"""
+
+WEB_PROCESS = """
+import os, subprocess, sys, constance
+from shop.tasks import change_limit
+with subprocess.Popen(
+    [sys.executable, "-m", "django", "shell", "-v0", "-c", "import worker"],
+    env=os.environ | {"MACHINE": "other"}, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
+) as worker:
+    worker.stdout.readline()
+    for limit in range(1, 11):
+        constance.config.MAX_ITEMS = limit
+        change_limit(limit, lambda index: print(index, file=worker.stdin, flush=True))
+        print(worker.stdout.readline().strip(), "of", worker.stdout.readline().strip())
+"""
+
+TWO_MACHINES = """
+import os
+RAFT_CONFIG["VERSION_FILE"] = str(HERE / os.environ.get("MACHINE", "web"))
+"""
+
+
+@pytest.mark.parametrize("option", ["at_least=index", 'consistency="linearizable"'])
+def test_task_on_another_machine_reads_the_new_value_as_it_did_with_constance(tmp_path, option):
+    site = Site(tmp_path, "constance.md")
+    _declare_secret, tasks = site.snippets
+    site.add_settings(CONSTANCE, TWO_MACHINES)
+    site.write("shop/tasks.py", tasks.replace("at_least=index", option))
+    site.write("worker.py", WORKER)
+    site.manage("migrate")
+
+    printed = site.shell(WEB_PROCESS).splitlines()
+
+    assert printed == [f"Rebuilding with {limit} items of {limit}" for limit in range(1, 11)]
 
 
 # -- removing the app
