@@ -31,6 +31,8 @@ class override_config:  # noqa: N801 - named like Django's override_settings
     pytest, and has the values for as long as its tests run, setUpClass or setup_class included.
     Overrides nest; the inner one wins. Values are cleaned like any other: a wrong one raises
     ValidationError, an unknown name InvalidCommandError. No signal is sent.
+
+    Without a block, call `enable()`, and later `disable()`.
     """
 
     def __init__(self, **values: Any) -> None:
