@@ -16,7 +16,7 @@ from pathlib import Path
 
 from raft_config.conf.options import DEFAULT_TIMING
 
-from .api_reference import parameters
+from .api_reference import endpoints, objects, shared_parameters
 from .command_reference import commands, common_options
 from .operator_messages import CLUSTER_SUBJECTS, SITE_SUBJECTS, findings
 from .public_names import names
@@ -135,7 +135,9 @@ TABLES: dict[str, Callable[[], str]] = {
     "RaftConfig": lambda: keys(PACKAGE / "conf" / "options.py", "RaftConfig"),
     "RaftSettings": lambda: keys(PACKAGE / "core" / "settings.py", "RaftSettings"),
     "EtcdOptions": lambda: keys(PACKAGE / "conf" / "options.py", "EtcdOptions"),
-    "parameters": parameters,
+    "shared_parameters": shared_parameters,
+    "endpoints": endpoints,
+    "objects": objects,
     "checks": checks,
     "site_findings": lambda: findings(SITE_SUBJECTS),
     "cluster_findings": lambda: findings(CLUSTER_SUBJECTS),

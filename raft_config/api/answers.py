@@ -104,8 +104,10 @@ class ProblemSerializer(Serializer):
 class NoteSerializer(Serializer):
     changed_at = Instant(source="note.changed_at")
     user = s.CharField(source="note.user")
-    origin = s.CharField(source="note.origin")
-    node = s.CharField(source="note.node")
+    origin = s.CharField(
+        source="note.origin", help_text="From where, such as `admin`, `api` or `schedule`."
+    )
+    node = s.CharField(source="note.node", help_text="The node that received the change.")
     comment = s.CharField(source="note.comment")
 
 
@@ -144,7 +146,7 @@ class SettingSerializer(SwitchSerializer):
 
 class VerdictSerializer(Serializer):
     condition = s.CharField()
-    decides = s.BooleanField()
+    decides = s.BooleanField(help_text="Whether this is the first condition that holds.")
     reason = s.CharField()
 
 
@@ -169,10 +171,12 @@ class PublicSettingsSerializer(Serializer):
 class MetaSerializer(Serializer):
     cluster_id = s.CharField()
     node_id = s.CharField()
-    index = s.IntegerField()
-    oldest_index = s.IntegerField()
+    index = s.IntegerField(help_text="The last entry that this node has applied.")
+    oldest_index = s.IntegerField(help_text="How far back the history goes.")
     leader_id = s.CharField(allow_null=True)
-    age_seconds = s.FloatField(allow_null=True)
+    age_seconds = s.FloatField(
+        allow_null=True, help_text="Since this node last heard from the leader."
+    )
 
 
 class SpanSerializer(Serializer):
@@ -217,16 +221,18 @@ class StoredSerializer(IndexedSerializer):
 class ScheduledSerializer(StoredSerializer):
     """The change is stored for later: it is scheduled, or waits for an approval."""
 
-    schedule_id = s.IntegerField(required=False)
-    change_request = s.IntegerField(required=False)
+    schedule_id = s.IntegerField(required=False, help_text="If it is scheduled.")
+    change_request = s.IntegerField(
+        required=False, help_text="Its number, if it waits for an approval."
+    )
 
 
 class ChangedSerializer(Serializer):
     """A `Difference`, or a record of the history."""
 
     name = s.CharField()
-    old = SetValueSerializer(allow_null=True)
-    new = SetValueSerializer(allow_null=True)
+    old = SetValueSerializer(allow_null=True, help_text="null if nothing was set.")
+    new = SetValueSerializer(allow_null=True, help_text="null after a reset.")
 
 
 class ChangeSerializer(IndexedSerializer, ChangedSerializer, NoteSerializer):
@@ -234,9 +240,11 @@ class ChangeSerializer(IndexedSerializer, ChangedSerializer, NoteSerializer):
 
 
 class HistorySerializer(IndexedSerializer):
-    oldest_index = s.IntegerField()
+    oldest_index = s.IntegerField(help_text="How far back the history goes.")
     changes = ChangeSerializer(many=True)
-    next = s.IntegerField(allow_null=True)
+    next = s.IntegerField(
+        allow_null=True, help_text="The `before` of the next page; null on the last."
+    )
 
 
 class DifferencesSerializer(Serializer):
@@ -248,27 +256,35 @@ class DifferencesSerializer(Serializer):
 class WrittenSerializer(StoredSerializer):
     """The plan if `dry_run` is true, else what was written."""
 
-    index = s.IntegerField(required=False)
+    index = s.IntegerField(required=False, help_text="The number of the change; not in a dry run.")
     request_id = s.CharField(required=False, allow_null=True)
     dry_run = s.BooleanField(required=False)
-    changes = ChangedSerializer(many=True, required=False)
+    changes = ChangedSerializer(
+        many=True, required=False, help_text="What would change, in a dry run."
+    )
 
 
 class RevertedSerializer(WrittenSerializer):
-    overtaken = s.ListField(child=s.CharField(), required=False)
+    overtaken = s.ListField(
+        child=s.CharField(), required=False, help_text="The settings that were changed again since."
+    )
 
 
 class ImportedSerializer(WrittenSerializer):
-    unchanged = s.ListField(child=s.CharField())
-    unknown = s.ListField(child=s.CharField())
-    from_environment = s.ListField(child=s.CharField())
+    unchanged = s.ListField(
+        child=s.CharField(), help_text="The settings that have the file's value already."
+    )
+    unknown = s.ListField(child=s.CharField(), help_text="Names that are not declared.")
+    from_environment = s.ListField(
+        child=s.CharField(), help_text="Skipped, because an environment variable overrides them."
+    )
 
 
 class ScheduleWithNoteSerializer(NoteSerializer):
     schedule_id = s.IntegerField()
     apply_at = Instant()
     expires_at = Instant(allow_null=True)
-    reverts = s.BooleanField(source="end_of")
+    reverts = s.BooleanField(source="end_of", help_text="Whether it ends a temporary value.")
     values = SetValues()
 
 
@@ -287,11 +303,11 @@ class ChangeRequestSerializer(NoteSerializer):
     replaces = s.ListField(
         child=s.IntegerField(), required=False, help_text="The schedules that it replaces, if any."
     )
-    deadline = Instant()
+    deadline = Instant(help_text="When it expires.")
     outdated = s.CharField(allow_null=True, help_text="Why it can no longer be approved.")
     consequences = ConsequenceSerializer(many=True, help_text="What follows from an approval.")
     can_approve = s.BooleanField()
-    answer = NoteSerializer(allow_null=True)
+    answer = NoteSerializer(allow_null=True, help_text="Who has closed it, when and why.")
 
 
 class ChangeRequestsSerializer(IndexedSerializer):
@@ -349,4 +365,4 @@ class RolloutSerializer(Serializer):
     )
     reason = s.CharField(allow_blank=True, help_text="For the verdict, with its numbers.")
     new = CountsSerializer(help_text="The requests of this step with the new value.")
-    old = CountsSerializer()
+    old = CountsSerializer(help_text="Those with the old value.")

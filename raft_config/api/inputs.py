@@ -31,7 +31,7 @@ class ReadQuery(StrictSerializer):
     consistency = s.ChoiceField(
         ["local", "linearizable"],
         required=False,
-        help_text="`local` (the default), or `linearizable`: asks the leader.",
+        help_text="The default is `local`. With `linearizable`, the leader is asked first.",
     )
     at_least = Number("Wait until this node has applied that index.")
 
@@ -48,7 +48,9 @@ class ExportQuery(ReadQuery, SelectionQuery):
 
 
 class ListQuery(ExportQuery):
-    changed = s.BooleanField(required=False, help_text="Only settings that are set, or are not.")
+    changed = s.BooleanField(
+        required=False, help_text="True: only settings with a stored value. False: only the others."
+    )
 
 
 class HistoryQuery(ExportQuery):
@@ -212,7 +214,10 @@ class StartRolloutSerializer(RequestNoteSerializer):
         required=False,
         help_text="False: do not count requests, and never take the value back automatically.",
     )
-    min_requests = Index(required=False, help_text="With each value, in every step with a share.")
+    min_requests = Index(
+        required=False,
+        help_text="How many requests a step with a share waits for, with each of the two values.",
+    )
     expected = Index(required=False, help_text=EXPECTED)
 
 

@@ -16,6 +16,7 @@ from raft_config.conf import RaftConfig
 from raft_config.state_machine import HISTORY_ENTRIES
 
 PAGE = Path(__file__).resolve().parents[2] / "docs" / "api.md"
+ENDPOINTS = PAGE.with_name("endpoints.md")
 CURL_TIMED_OUT = 28  # as a stream does that is not ended by the server
 
 
@@ -74,14 +75,35 @@ def check(command, printed, site, directory):
 
 def test_page_names_every_path_code_and_limit():
     page = PAGE.read_text()
-    words = [str(route.pattern).replace("<int:schedule_id>", "<id>") for route in urls.urlpatterns]
-    assert all(f"`{word.replace('<str:name>', '<NAME>')}`" in page for word in words)
+    paths = {re.sub("<.*>", "*", str(route.pattern)) for route in urls.urlpatterns}
+    linked = re.findall(r"\[`(\S+)`\]\(endpoints\.md#", page)
+    assert {re.sub("<.*>", "*", path) for path in linked} == paths - {""}
     codes = {code for _, code, _ in problems._CLUSTER_ERRORS.values()}
     assert all(f"`{code}`" in page for code in codes)
     assert f"{MAX_BODY_BYTES // 2**20} MiB" in page
     assert "limits.md#an-old-change-is-missing-from-the-history" in page
     assert f"{HISTORY_ENTRIES:,} changes" in PAGE.with_name("limits.md").read_text()
     assert f"({RaftConfig.watch_max_waiters})" in page
-    assert (
-        f"{watch.DEFAULT_TIMEOUT_SECONDS} by default, {inputs.MAX_TIMEOUT_SECONDS} at most" in page
+    timeouts = f"{watch.DEFAULT_TIMEOUT_SECONDS} by default, {inputs.MAX_TIMEOUT_SECONDS} at most"
+    assert timeouts in ENDPOINTS.read_text()
+
+
+def test_section_of_each_endpoint_names_exactly_the_parameters_that_it_takes():
+    taken = {}
+    for route in urls.urlpatterns:
+        address = re.sub("<.*>", "*", f"/{route.pattern}")
+        for method in ("get", "post", "put", "patch", "delete"):
+            if handler := getattr(route.callback.view_class, method, None):
+                has_fields = handler.body and route.name != "import"  # that body is a file
+                serializer = handler.body if has_fields else handler.query
+                taken[f"{method.upper()} {address}"] = set(serializer().fields)
+
+    sections = re.findall(
+        r"^### `(.+?)`$(.+?)\*\*Answer", ENDPOINTS.read_text(), re.MULTILINE | re.DOTALL
     )
+    named = {}
+    for heading, text in sections:
+        shared = "".join(re.findall(r"\(#shared-parameters\)(.*)", text))
+        own = re.findall(r"^\| `(\w+)`", text, re.MULTILINE)
+        named[re.sub("<.*>", "*", heading)] = {*re.findall(r"`(\w+)`", shared), *own}
+    assert named == taken
