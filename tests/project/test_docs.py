@@ -28,6 +28,7 @@ from raft_config.schema import Setting, registry
 from raft_config.schema.declarative import registry as classes
 from raft_config.schema.kinds import BUILTIN
 from raft_config.signals import config_changed
+from tools.site import UNLISTED_PAGES
 
 from ..cli.conftest import Stdin
 from ..cli.test_pages import Shell, require_same
@@ -310,9 +311,10 @@ def test_files_that_a_page_names_exist(page: str) -> None:
     assert [path for path in named if not any((place / path).exists() for place in places)] == []
 
 
-def test_readme_leads_to_every_page() -> None:
+def test_readme_leads_to_every_page_except_the_unlisted_ones() -> None:
     readme = (ROOT / "README.md").read_text()
-    assert [page for page in PAGES_OF_DOCS if f"({page})" not in readme] == []
+    missing = [Path(page).name for page in PAGES_OF_DOCS if f"({page})" not in readme]
+    assert missing == sorted(UNLISTED_PAGES)
 
 
 def test_option_with_a_meaning_of_its_own_is_listed_with_its_command() -> None:

@@ -8,10 +8,11 @@ from itertools import takewhile
 
 import pytest
 
+from raft_config import __version__
 from raft_config.api.urls import urlpatterns
 from raft_config.management.commands.raft_config import ACTIONS
 from tools.public_names import listed_entries, reference_text
-from tools.site import navigation
+from tools.site import UNLISTED_PAGES, navigation
 
 from .test_docs import PAGES_OF_DOCS, ROOT, snippets
 
@@ -97,13 +98,7 @@ def first_part():
     titles = takewhile(lambda title: title != "Build a cluster", groups)
     pages = {page for title in titles for page in groups[title]}
     assert {"quickstart.md", "removing.md"} <= pages
-    also_about_clusters = {
-        "comparison.md",
-        "databases.md",
-        "demo.md",
-        "side-effects.md",
-        "upgrading.md",
-    }
+    also_about_clusters = {"comparison.md", "databases.md", "demo.md", "side-effects.md"}
     return {page: (ROOT / "docs" / page).read_text() for page in pages - also_about_clusters}
 
 
@@ -121,3 +116,15 @@ def test_limit_stands_on_one_page(limit):
     assert {path for path in pages if stated.search((ROOT / path).read_text())} == {
         "docs/limits.md"
     }
+
+
+def test_changelog_has_an_entry_for_this_version():
+    versions = re.findall(r"^## (\S+) \(", (ROOT / "CHANGELOG.md").read_text(), re.MULTILINE)
+    assert versions[0] == __version__
+
+
+@pytest.mark.parametrize("unlisted", UNLISTED_PAGES)
+def test_page_outside_the_navigation_is_linked_once(unlisted):
+    pages = [*ROOT.glob("*.md"), *ROOT.glob("docs/*.md")]
+    links = re.findall(rf"{unlisted}[#)]", "".join(page.read_text() for page in pages))
+    assert len(links) == 1
