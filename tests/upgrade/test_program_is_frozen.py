@@ -97,6 +97,7 @@ def test_program_uses_no_internal_name(offered):
         ("4f8a133b", "test_program_0_3_0.py"),
         ("dab8e77f", "test_program_0_3_1.py"),
         ("118770fa", "test_program_0_4_0.py"),
+        ("4feb6508", "test_program_0_5_0.py"),
     ],
 )
 def test_program_passes_on_its_release(commit, program, tmp_path):
