@@ -10,6 +10,7 @@ import pytest
 from django.core.exceptions import ValidationError
 
 from raft_config.schema import Setting
+from raft_config.schema.size import most_items, require_room
 
 DIGITS = "1" * 50_000
 
@@ -35,6 +36,12 @@ def test_number_with_two_meanings_is_not_repeated_in_full():
     with pytest.raises(ValidationError, match="…” has two meanings") as raised:
         Setting([], type=list[Decimal]).parse(f"{DIGITS},5")
     assert len(raised.value.messages[0]) < 1000
+
+
+def test_values_of_a_dict_count_towards_the_size_before_it_is_encoded():
+    require_room({"ids": [0] * 10})
+    with pytest.raises(ValidationError, match="too large"):
+        require_room({"ids": [0] * (most_items() + 1)})
 
 
 def test_line_that_no_entry_could_hold_is_refused_before_it_is_split():

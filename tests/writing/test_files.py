@@ -201,6 +201,7 @@ def test_wrong_offset_in_exif_data_does_not_damage_the_picture():
         ("a.txt", "Grüße".encode(), "text/plain; charset=utf-8"),
         ("a.txt", "Grüße".encode("cp1252"), "text/plain"),
         ("a.mp3", b"ID3", "audio/mpeg"),
+        ("terms", b"%PDF-1.7", "application/pdf"),
         ("a.js", b"alert(1)", "application/octet-stream"),
         ("a.xml", b"<a/>", "application/octet-stream"),
         ("a.css.gz", b"\x1f\x8b", "application/octet-stream"),
