@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, KeysView, Mapping, ValuesView
+from functools import cache
 from typing import TYPE_CHECKING, Any, Final
 
 from django.core.exceptions import ImproperlyConfigured
@@ -22,9 +23,14 @@ _LAZY_COLLECTIONS: Final = (QuerySet, Iterator, KeysView, ValuesView, range)
 
 
 def new_lookups(*, in_request: bool = False, streams: StreamGuard | None = None) -> Lookups:
+    return _lookups_class()(in_request=in_request, streams=streams)
+
+
+@cache  # an import statement is too slow for each request
+def _lookups_class() -> type[Lookups]:
     from .hand_over import Lookups  # noqa: PLC0415 - only needed with conditions
 
-    return Lookups(in_request=in_request, streams=streams)
+    return Lookups
 
 
 def attributes_from(
@@ -92,7 +98,9 @@ def is_logged_in(user: Any, request: Any, lookups: Lookups) -> bool:
 
 def user_attribute(name: str, user: Any, lookups: Lookups) -> Any:
     """One of the `USER_ATTRIBUTES`. `user` is None for an anonymous visitor."""
-    if name == "group" and user is not None:
+    if user is None:
+        return USER_ATTRIBUTES[name](None)
+    if name == "group":
         return lookups.call(_groups, user)
     return lookups.try_here_first(USER_ATTRIBUTES[name], user)  # a field may be deferred
 

@@ -45,7 +45,7 @@ from .attributes import (
 )
 
 if TYPE_CHECKING:
-    from .change_detection import Fingerprint
+    from .change_detection import DeepFingerprint, Fingerprint
     from .hand_over import Lookups, Result
     from .streams import StreamGuard
 
@@ -187,13 +187,12 @@ class Visitor:
         return self._attributes[name]
 
     def _take_fingerprint(self, attribute_name: str) -> None:
-        from . import change_detection  # noqa: PLC0415 - only needed with conditions
-
+        plain, deep = _fingerprint_classes()
         user = self._cached_user
         if self._uses_project:
-            self._fingerprint = change_detection.DeepFingerprint(user, self._request)
+            self._fingerprint = deep(user, self._request)
         elif self._fingerprint is None and attribute_name in USER_ATTRIBUTES:
-            self._fingerprint = change_detection.Fingerprint(user)
+            self._fingerprint = plain(user)
 
     def is_given(self, name: str) -> bool:
         """Whether the caller gave the attribute, so that it is not looked up."""
@@ -436,6 +435,13 @@ class _Everybody(Visitor):
 
     def value_of(self, name: str, conditional: Conditional) -> Any:  # noqa: ARG002
         return conditional.value
+
+
+@cache  # an import statement is too slow for each request
+def _fingerprint_classes() -> tuple[type[Fingerprint], type[DeepFingerprint]]:
+    from .change_detection import DeepFingerprint, Fingerprint  # noqa: PLC0415 - for conditions
+
+    return Fingerprint, DeepFingerprint
 
 
 def dummy_request() -> HttpRequest:
