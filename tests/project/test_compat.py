@@ -168,6 +168,10 @@ def test_test_environment_of_django_is_noticed(monkeypatch):
     assert not compat.is_under_test()
 
 
+def test_installed_asgiref_has_the_names_that_make_a_lookup_fast():
+    assert compat.missing_asgiref_names() == []
+
+
 def test_lazy_object_is_evaluated_only_on_request():
     lazy = SimpleLazyObject(lambda: "tenant")
     assert compat.lazy_target(lazy, evaluates=False) is None
