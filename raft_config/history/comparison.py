@@ -59,18 +59,20 @@ class Side(NamedTuple):
 def side_of(name: str, text: str | None, write: WriteValue) -> Side:
     """Decode one side of a change. None stands for the default. A masked value has no rules."""
     if text is not None:
-        decoded = written_text(name, text, partial(_decoded_side, write))
+        decoded = written_text(name, text, partial(decoded_side, write))
         if isinstance(decoded, str):  # the mask, or a value that no declaration can decode
             return Side(DisplayValue(lambda: decoded, text), {})
         return decoded
     setting = setting_of(name)
     if setting is None or setting.is_secret:
         return Side(DisplayValue(lambda: _("default"), ""), {})
-    default = _decoded_side(write, setting, setting.default).base
+    default = decoded_side(write, setting, setting.default).base
     return Side(replace(default, is_default=True), {})
 
 
-def _decoded_side(write: WriteValue, setting: Setting[Any], decoded: Any) -> Side:
+def decoded_side(write: WriteValue, setting: Setting[Any], decoded: Any) -> Side:
+    """Like `side_of`, for a value that is decoded already. Its rules are never left out."""
+
     def for_display(value: Any) -> DisplayValue:
         key = repr(value)  # because True == 1
         with suppress(SchemaError):  # a default need not be storable
@@ -87,6 +89,26 @@ def _decoded_side(write: WriteValue, setting: Setting[Any], decoded: Any) -> Sid
         rules[Rule(condition, occurrences[condition])] = for_display(value)
     base = for_display(for_everybody(decoded))
     return Side(base, rules, salt=decoded.salt if decoded.has_shares else "")
+
+
+def lost_rules(old: Side, new: Side) -> set[Rule]:
+    """The old rules whose condition is gone, even if an edited rule has taken their place.
+
+    If a split into equal shares has fewer arms now, these are the arms whose values are gone.
+    """
+    lost_conditions = Counter(rule.condition for rule in old.rules if rule not in new.rules)
+    lost_values = _count_values(old) - _count_values(new)
+    lost = set()
+    for rule, value in reversed(old.rules.items()):
+        if lost_conditions[rule.condition] and lost_values[rule.condition, value.key]:
+            lost_conditions[rule.condition] -= 1
+            lost_values[rule.condition, value.key] -= 1
+            lost.add(rule)
+    return lost
+
+
+def _count_values(side: Side) -> Counter[tuple[Condition, str]]:
+    return Counter((rule.condition, value.key) for rule, value in side.rules.items())
 
 
 def edited_rules(old: Side, new: Side) -> dict[Rule, Rule]:

@@ -58,3 +58,27 @@ def test_one_of_two_equal_shares_is_named(kept, removed):
     config.MAX_ITEMS = Conditional(10, [("33 %", 11), ("33 %", 12)])
     ended = run("set", "MAX_ITEMS", "10", "--when", "33 %", kept)
     assert ended.lines[2:] == [f"This removes a rule of MAX_ITEMS: 33 %: {removed}"]
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "removed"),
+    [
+        ([11, 11, 12], [11, 12], [11]),
+        ([11, 11, 12], [12], [11, 11]),
+        ([12, 11, 11], [11], [12, 11]),
+        ([11, 12], [12, 11], []),
+        ([11, 12], [13, 14], []),
+    ],
+)
+def test_arms_of_a_split_are_named_as_often_as_they_go(before, after, removed):
+    config.MAX_ITEMS = Conditional(10, [("25 %", value) for value in before])
+    rules = [word for value in after for word in ("--when", "25 %", str(value))]
+    ended = run("set", "MAX_ITEMS", "10", *rules)
+    expected = [f"This removes a rule of MAX_ITEMS: 25 %: {value}" for value in removed]
+    assert ended.lines[2:] == expected
+
+
+def test_rule_is_named_although_a_similar_one_replaces_it():
+    config.MAX_ITEMS = Conditional(10, {"10 %": 50})
+    ended = run("set", "MAX_ITEMS", "10", "--when", "20 %", "50")
+    assert ended.lines[2:] == ["This removes a rule of MAX_ITEMS: 10 %: 50"]

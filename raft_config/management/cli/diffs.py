@@ -11,7 +11,8 @@ from typing import Any
 from django.utils.translation import gettext as _
 
 from ...history.change_summary import Style, summarize
-from ...live.setting_state import SettingState, state_in
+from ...history.comparison import decoded_side, lost_rules
+from ...live.setting_state import state_in
 from ...live.value_set import Loaded
 from ...schema import MASK, Conditional, SchemaError, Setting, setting_of
 from ...schema.files import StoredFile
@@ -83,25 +84,16 @@ def removed_rule_lines(differences: Iterable[Difference]) -> list[str]:
     lines = []
     for name, old, new in differences:
         before = state_in(name, old)
-        if before.setting is None:
+        if before.setting is None or not before.cases:
             continue
-        for condition, value in _removed_rules(before, state_in(name, new)):
-            facts = {"name": name, "rule": f"{condition}: {value_line(before.setting, value)}"}
-            lines.append(one_line(_("This removes a rule of %(name)s: %(rule)s") % facts))
+        old_side = decoded_side(value_line, before.setting, before.given)
+        new_side = decoded_side(value_line, before.setting, state_in(name, new).given)
+        lost = lost_rules(old_side, new_side)
+        for rule, (condition, _value) in zip(old_side.rules, before.cases, strict=True):
+            if rule in lost:
+                facts = {"name": name, "rule": f"{condition}: {old_side.rules[rule].text}"}
+                lines.append(one_line(_("This removes a rule of %(name)s: %(rule)s") % facts))
     return lines
-
-
-def _removed_rules(before: SettingState, after: SettingState) -> list[tuple[str, Any]]:
-    """Each new rule accounts for one old rule, because the shares of a split may be equal."""
-    removed = list(before.cases)
-    unchanged_first = sorted(after.cases, key=lambda rule: rule not in before.cases)
-    for condition, value in unchanged_first:
-        same_condition = [rule for rule in removed if rule[0] == condition]
-        if (condition, value) in same_condition:
-            removed.remove((condition, value))
-        elif same_condition:
-            removed.remove(same_condition[0])
-    return removed
 
 
 def difference_data(differences: Iterable[Difference]) -> dict[str, dict[str, Any]]:
