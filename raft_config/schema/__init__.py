@@ -66,10 +66,10 @@ if TYPE_CHECKING:
     from .resolution import setting_of as setting_of
     from .resolution import stored_name_of as stored_name_of
     from .setting import Setting as Setting
+    from .shortening import shorten as shorten
     from .type_stubs import stubs as stubs
     from .wording import label_of as label_of
     from .wording import labels_of as labels_of
-    from .wording import shorten as shorten
 
 _NAMES = {
     ".conditions": ("Conditional", "for_everybody"),
@@ -92,8 +92,9 @@ _NAMES = {
         "stored_name_of",
     ),
     ".setting": ("Setting",),
+    ".shortening": ("shorten",),
     ".type_stubs": ("stubs",),
-    ".wording": ("label_of", "labels_of", "shorten"),
+    ".wording": ("label_of", "labels_of"),
 }
 
 if not TYPE_CHECKING:

@@ -31,10 +31,11 @@ from .lists import in_quotes_if_needed
 from .masking import MASK, reveals_unknown
 from .resolution import own, setting_of
 from .setting import Setting
+from .shortening import shorten
 from .stored_values import read_stored
 from .strict_json import UnreadableValue, parse_cases, parse_json, plain_value
 from .text import amount_and_unit, clock, date_and_time, empty_word, write
-from .wording import isolated, shorten
+from .wording import isolated
 
 NOTHING: Final = "\N{EN DASH}"
 """Shown when no value is stored."""

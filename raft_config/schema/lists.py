@@ -43,6 +43,7 @@ from .kinds import (
 from .labels import member_labels
 from .masking import REPEATS_A_PART
 from .registry import kind_of_value, type_of_kind
+from .shortening import shorten
 from .size import most_items, require_room, require_room_for_items, require_room_for_json
 from .strict_json import plain_value
 from .text import (
@@ -77,6 +78,7 @@ _EXAMPLES: Final = {
     "uuid": "123e4567-e89b-12d3-a456-426614174000",
 }
 _MAX_REPEATED_CHARACTERS: Final = 200
+"""How much of the input a message repeats."""
 _FREE_TEXT: Final = (None, "str")
 _PARSERS_WITH_COMMAS: Final[Mapping[str, Callable[[str], object]]] = {
     "float": parse_float,
@@ -278,7 +280,7 @@ class Items:
                     return parse_float(cell)
             if getattr(error, "code", None) == "ambiguous":  # the message already quotes the input
                 raise
-            quoted_cell = _("“%s”") % _beginning_of(cell)
+            quoted_cell = _("“%s”") % shorten(cell, _MAX_REPEATED_CHARACTERS)
             problem = " ".join(error.messages)
             raise ValidationError(f"{quoted_cell}: {problem}") from error
 
@@ -523,13 +525,6 @@ def _quoted(text: str) -> str:
     return '"' + text.replace('"', '""') + '"'
 
 
-def _beginning_of(text: str) -> str:
-    """As much of the input as a message should repeat."""
-    if len(text) <= _MAX_REPEATED_CHARACTERS:
-        return text
-    return f"{text[:_MAX_REPEATED_CHARACTERS]}…"
-
-
 def at_line(number: int, error: ValidationError) -> ValidationError:
     return _error_at(_("Line %(number)d: %(problem)s"), number, error)
 
@@ -541,8 +536,8 @@ def _error_at(place: str, number: int, error: ValidationError) -> ValidationErro
 
 def _two_meanings(text: str, first: str, second: str) -> ValidationError:
     facts = {
-        "text": _beginning_of(text),
-        "first": _beginning_of(first),
-        "second": _beginning_of(second),
+        "text": shorten(text, _MAX_REPEATED_CHARACTERS),
+        "first": shorten(first, _MAX_REPEATED_CHARACTERS),
+        "second": shorten(second, _MAX_REPEATED_CHARACTERS),
     }
     return ValidationError(_("“%(text)s” has two meanings. Write %(first)s or %(second)s.") % facts)

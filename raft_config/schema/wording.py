@@ -1,4 +1,4 @@
-"""Helpers for user-facing sentences: the labels of settings, and truncated strings.
+"""Helpers for user-facing sentences: the labels of settings, and right-to-left text.
 
 `formatting` uses them to display values.
 """
@@ -9,18 +9,13 @@ import re
 from collections import Counter
 from collections.abc import Callable, Iterable
 from functools import lru_cache
-from typing import Final
 from unicodedata import bidirectional
 
-from django.utils.safestring import SafeString
 from django.utils.translation import override
 
 from ..conf import RaftConfig, get_config
 from .declarations import declared, present_names
 from .declarative import Settings, registry
-
-# Control characters, which could add a line or reverse the text that follows.
-_CONTROLS: Final = r"[\x00-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069\ud800-\udfff]"
 
 
 def label_of(name: str) -> str:
@@ -54,17 +49,6 @@ def labels_of(
     if len(labels) < len(names):
         labels.append("…")
     return ", ".join(labels)
-
-
-def shorten(text: str, length: int) -> str:
-    """The first `length` characters on one line, and an ellipsis if there are more.
-
-    HTML, such as the preview of a file, is never cut.
-    """
-    if isinstance(text, SafeString):
-        return text
-    line = re.sub(_CONTROLS, " ", text[:length].replace("\n", "↵"))
-    return line if len(text) <= length else f"{line}…"
 
 
 def isolated(text: str) -> str:

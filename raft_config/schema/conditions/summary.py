@@ -9,7 +9,8 @@ from django.utils.text import capfirst
 from django.utils.translation import gettext as _
 from django.utils.translation import ngettext
 
-from ..wording import isolated, shorten
+from ..shortening import shorten
+from ..wording import isolated
 from .conditional import Conditional, parse_condition
 from .localized import audience, joined
 from .named_users import overridden_rules
