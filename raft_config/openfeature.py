@@ -23,7 +23,7 @@ from openfeature.exception import ErrorCode, FlagNotFoundError, OpenFeatureError
 from openfeature.flag_evaluation import FlagResolutionDetails, Reason
 from openfeature.provider import AbstractProvider, Metadata
 
-from .conf import ETCD, did_you_mean, get_config
+from .conf import did_you_mean, get_config
 from .history.watcher import watcher
 from .live import config
 from .live.cache import latest
@@ -123,7 +123,7 @@ class RaftConfigProvider(AbstractProvider):
         """Report changes from now on. It never fails, because `migrate` has to get past it."""
         config_changed.connect(self._emit_change, dispatch_uid=id(self))
         watcher.listen()
-        if _has_cluster():
+        if get_config().is_in_cluster:
             self._worker = refresher_of(get_config()).worker
             self._worker.add(self._report_status)
 
@@ -154,8 +154,3 @@ class RaftConfigProvider(AbstractProvider):
             message = "No leader is known, so these values may be older than the cluster's."
             self.emit_provider_stale(ProviderEventDetails(message=message))
         self._was_ready = is_ready
-
-
-def _has_cluster() -> bool:
-    config = get_config()
-    return config.has_peers or config.engine == ETCD

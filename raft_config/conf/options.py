@@ -164,6 +164,11 @@ class RaftConfig:
         return bool(self.peers or self.join)
 
     @property
+    def is_in_cluster(self) -> bool:
+        """Whether RAFT_CONFIG makes this node depend on others: on peers, or on an etcd."""
+        return self.has_peers or self.engine == ETCD
+
+    @property
     def may_have_peers(self) -> bool:
         """Whether this node has peers, or has a URL through which other nodes could join it."""
         return self.has_peers or bool(self.url)
@@ -171,7 +176,7 @@ class RaftConfig:
     @property
     def is_single_and_web_driven(self) -> bool:
         """Whether this is a node without peers, whose web processes do the driver's work."""
-        return self.standby_driver and not self.has_peers and self.engine != ETCD
+        return self.standby_driver and not self.is_in_cluster
 
     @property
     def queue(self) -> str:

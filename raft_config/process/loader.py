@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from django.db import Error as DatabaseFailure
 from django.db import connections
 
-from ..conf import ETCD, get_config
+from ..conf import get_config
 from ..state_machine import Value
 from ..storage import queries
 from ..storage.local.files import is_in_memory, last_write
@@ -133,14 +133,14 @@ class Loader:
             return False
         state = self._state_at_load(loaded, run)
         if state is None:
-            return _is_in_cluster()
+            return get_config().is_in_cluster
         if state.is_only_voter:  # an operator restored a backup; no peer will replace it
             return False
         return is_same_log or not state.has_caught_up
 
     def _is_catching_up(self, loaded: Identity, run: RunQuery) -> bool:
         """Whether the node lacks its cluster's values. Once it has them, this makes no query."""
-        if not _is_in_cluster():
+        if not get_config().is_in_cluster:
             return False
         held = self.stored
         if held is not None and held.has_caught_up and held.incarnation == loaded.incarnation:
@@ -164,8 +164,3 @@ class Loader:
         return decode_state(row).with_changes(
             last_applied=loaded.version, incarnation=loaded.incarnation
         )
-
-
-def _is_in_cluster() -> bool:
-    config = get_config()
-    return config.has_peers or config.engine == ETCD

@@ -98,7 +98,7 @@ def read(*, trial: bool = True, may_write: bool = True) -> ClusterOverview:
 
 def _summary_if_alone(node: Node, *, may_write: bool) -> NodeSummary | None:
     """The summary of a node that has no peer to query and needs no election; otherwise None."""
-    if node.config.has_peers or node.config.engine == ETCD:
+    if node.config.is_in_cluster:
         return None
     summary = node.storage.summary(node.clock())
     if summary is None:

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 from django.db import Error as DatabaseFailure
 
-from ...conf import ETCD, get_config
+from ...conf import get_config
 from ...core.configuration import Member
 from ...core.state import UNKNOWN_VERSION, Follower, Leader, NodeState
 from ...core.step_context import allowed_silence, last_contact_time
@@ -156,7 +156,7 @@ def from_summary(node: Node, summary: NodeSummary) -> ClusterStatus:
 def is_single_site() -> bool:
     """Whether no other node is configured or has joined. Pages and commands then omit Raft."""
     config = get_config()
-    if config.has_peers or config.engine == ETCD:
+    if config.is_in_cluster:
         return False
     try:
         # Nobody can join a node that has no URL.

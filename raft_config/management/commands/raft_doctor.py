@@ -9,7 +9,6 @@ from django.utils.translation import gettext as _
 from ...cluster.report.doctor import examine_cluster
 from ...cluster.report.findings import LEADER
 from ...cluster.report.status import is_single_site
-from ...conf import ETCD
 from ...exceptions import noop
 from ...node.node import get_node
 from ..cli.command import TerminalCommand
@@ -28,7 +27,7 @@ class Command(TerminalCommand):
 
     def run(self, terminal: Terminal, options: Namespace) -> Exit:  # noqa: ARG002 - the same for every command
         node = get_node()
-        if node.config.has_peers or node.config.engine == ETCD:
+        if node.config.is_in_cluster:
             terminal.notify(_("Asking all members ..."))
         findings = examine_cluster(node)
         # In this order: `is_single_site` may query the database, which may have been found to hang.
