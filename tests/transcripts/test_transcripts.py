@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 import time_machine
 
+from .recording import compare_or_rewrite
 from .shop import SETTINGS, START, Shop, with_days
 
 SLOW = {
@@ -60,7 +61,4 @@ def played(shop, transcript):
 def test_everybody_is_told_what_the_transcript_says(path, shop, request):
     recorded = path.read_text("utf-8")
     now = "".join(f"{line}\n" for line in played(shop, recorded))
-    if request.config.getoption("--rewrite-transcripts"):
-        path.write_text(now, "utf-8", newline="\n")
-    else:
-        assert now == recorded, "If the change is meant, run this with --rewrite-transcripts."
+    compare_or_rewrite(path, now, request)
