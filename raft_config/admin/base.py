@@ -29,12 +29,13 @@ from .. import permissions
 from ..approvals import requests
 from ..cluster.report.finding_types import Finding
 from ..cluster.report.status import is_single_site
+from ..exceptions import RaftConfigError
 from ..health import log_quietly
 from ..live.tracebacks import hides_secrets
 from ..models import Change, Node, ScheduledChange, StoredValue
 from ..schema.masking import revealing_unknown
 from ..writing.admitting import gate
-from ..writing.sending.delivery import Write, recording_writes
+from ..writing.sending.delivery import Write, catch_up_to_plan, recording_writes
 from . import database_failures, problems
 from .carried_input import fits, inline_uploads, is_upload, posted_fields, seal_fields, unseal
 from .change_preview import ASKS_FOR_EFFECT
@@ -146,7 +147,7 @@ class PageAdmin:
     def _run(self, request: HttpRequest, view: View, captured: dict[str, Any]) -> HttpResponseBase:
         try:
             with revealing_unknown(is_allowed=permissions.changes_all(request.user)):
-                return view(request, **captured)
+                return _call_view(request, view, captured)
         except PermissionDenied:
             problem = problems.FORBIDDEN
         except PageError as error:
@@ -336,6 +337,23 @@ def _carried_fields(
     without_uploads = [(name, value) for name, value in fields if not is_upload(value)]
     typed = list(seal_fields(without_uploads, all_values=is_anonymous))
     return typed, with_lost_files_advice(problem)
+
+
+def _call_view(request: HttpRequest, view: View, captured: dict[str, Any]) -> HttpResponseBase:
+    """Call the view. Before a form gets a 404, catch up with the leader and try once more.
+
+    Another node may have shown the form, for a request or a change that has not arrived here yet.
+    """
+    try:
+        return view(request, **captured)
+    except PageError as error:
+        if not request.POST or error.problem.status != HTTPStatus.NOT_FOUND:
+            raise
+    try:
+        catch_up_to_plan()
+    except RaftConfigError as error:
+        raise PageError(problems.not_current(error)) from error
+    return view(request, **captured)
 
 
 def _form_after_failure(request: HttpRequest, *, may_be_stored: bool) -> dict[str, Any]:

@@ -9,7 +9,6 @@ from __future__ import annotations
 import json
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
-from http import HTTPStatus
 
 from django.contrib import messages
 from django.core.exceptions import PermissionDenied, ValidationError
@@ -33,7 +32,13 @@ from .carried_input import seal_fields
 from .change_preview import ChangePreview, EffectsInWords, without_replaced
 from .changes import stored_values
 from .forms.why_and_when import CommentForm, Period
-from .problems import CHANGED_MEANWHILE, PageError, PageProblem, error_page_if_forgotten, message_of
+from .problems import (
+    CHANGED_MEANWHILE,
+    PageError,
+    PageProblem,
+    error_page_if_forgotten,
+    not_current,
+)
 from .saving import ReviewRequirements, SavingView
 from .unanswered_saves import saving
 from .wording import WORDING
@@ -64,7 +69,7 @@ class PlanReview(SavingView):
             try:
                 self._catch_up()
             except RaftConfigError as error:
-                raise PageError(_not_current(error)) from error
+                raise PageError(not_current(error)) from error
         if not self.is_confirmed or "expected" not in posted:
             suggested = "" if self.review_requirements(self.plan.names) else self.comment
             if isinstance(self.plan, Replacement) and self.plan.reason:
@@ -176,12 +181,3 @@ class PlanReview(SavingView):
             overridden=list(map(label_of, self.plan.changed_since)),
             sees_all=permissions.views_all(self.request.user),
         )
-
-
-def _not_current(error: RaftConfigError) -> PageProblem:
-    return PageProblem(
-        _("This node cannot confirm that its values are current."),
-        message_of(error),
-        _("Reload this page in a moment."),
-        HTTPStatus.SERVICE_UNAVAILABLE,
-    )

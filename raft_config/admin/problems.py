@@ -117,6 +117,16 @@ def problem_of(error: RaftConfigError) -> PageProblem:
     return replace(problem, status=HTTPStatus.SERVICE_UNAVAILABLE, is_cluster_problem=True)
 
 
+def not_current(error: RaftConfigError) -> PageProblem:
+    """The message for an error of `catch_up`."""
+    return PageProblem(
+        _("This node cannot confirm that its values are current."),
+        message_of(error),
+        _("Reload this page in a moment."),
+        HTTPStatus.SERVICE_UNAVAILABLE,
+    )
+
+
 def with_lost_files_advice(problem: PageProblem) -> PageProblem:
     """Add the advice to choose the files again, for a page that cannot carry the uploads."""
     return replace(problem, advice=f"{problem.advice} {_('Choose your files again.')}")

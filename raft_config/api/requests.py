@@ -46,6 +46,7 @@ class ChangeRequestView(WritingView):
     @operation("answer", answers.WrittenSerializer, 404, body=inputs.AnswerSerializer)
     def post(self, request: Request, number: int) -> Response:
         """Approve or decline somebody else's request, or withdraw your own."""
+        self.catch_up()  # the request may have been filed on another node
         _visible_request_or_404(request.user, number)
         statuses = {
             "approve": RequestStatus.APPROVED,

@@ -2,6 +2,8 @@
 
 import json
 import threading
+import time
+import uuid
 from contextlib import contextmanager
 from dataclasses import replace
 from unittest import mock
@@ -24,6 +26,14 @@ from raft_config.exceptions import (
 from raft_config.management.cli.terminal import Exit
 from raft_config.node.node import get_node
 from raft_config.schema import declared
+from raft_config.state_machine import (
+    CloseRequest,
+    Command,
+    FileRequest,
+    Note,
+    RequestStatus,
+    encode_command,
+)
 
 from ..admin.conftest import HISTORY, LIST, Browser, text_of
 from ..cli.conftest import run
@@ -61,6 +71,12 @@ class Cluster:
         index = len(self.log) + 1
         command = put(name, declared()[name].encode(value), f"change {index}")
         self.log.append(Entry(index, self.term, command))
+        return index
+
+    def add(self, command):
+        """Any other command that the follower has not heard of."""
+        index = len(self.log) + 1
+        self.log.append(Entry(index, self.term, encode_command(command)))
         return index
 
     def replicate(self):
@@ -250,6 +266,60 @@ def test_a_retry_of_an_import_needs_no_leader(behind):
     first = run("import", "file.json", "--request-id", "same", "--json").json
     behind.node.transport.down.add("b")
     assert run("import", "file.json", "--request-id", "same", "--json").json == first
+
+
+def file_request(cluster):
+    """Bob asks for PRICE = 30 on another node."""
+    texts = {"PRICE": declared()["PRICE"].encode(30)}
+    note = Note(time.time(), "bob")
+    requested = encode_command(Command("bob's", note=note)).decode()
+    return cluster.add(FileRequest("filing", texts, requested, {}, time.time() + 3600, note))
+
+
+def test_the_api_approves_a_request_that_this_node_has_missed(cluster, ada):
+    number = file_request(cluster)
+    response = post(ada, f"change-requests/{number}/", {"answer": "approve"})
+    assert (response.status_code, config.PRICE) == (200, 30)
+
+
+def test_the_api_answers_the_retry_of_an_approval_that_this_node_has_missed(cluster, ada):
+    number = file_request(cluster)
+    approval = CloseRequest("first", number, RequestStatus.APPROVED, Note(time.time(), "ada"))
+    index = cluster.add(approval)
+    body = {"answer": "approve", "request_id": "first"}
+    response = post(ada, f"change-requests/{number}/", body)
+    assert (response.status_code, response.json().get("index")) == (200, index)
+    assert len(cluster.log) == index
+
+
+def test_the_api_says_that_there_is_no_such_request_only_if_it_has_caught_up(cluster, ada):
+    with leader_down(cluster):
+        assert post(ada, "change-requests/7/", {"answer": "approve"}).status_code == 503
+    assert post(ada, "change-requests/7/", {"answer": "approve"}).status_code == 404
+
+
+def approve_in_the_admin(browser, number, status):
+    """Send the form that another node has shown."""
+    form = {"nonce": uuid.uuid4(), "_answer": "approved"}
+    return browser.post(f"{LIST}requests/{number}/", form, status)
+
+
+def test_the_admin_approves_a_request_that_this_node_has_missed(cluster, ada):
+    approve_in_the_admin(ada, file_request(cluster), status=302)
+    assert config.PRICE == 30
+
+
+def test_the_admin_refuses_a_form_with_404_only_if_it_has_caught_up(cluster, ada):
+    with leader_down(cluster):
+        page = text_of(approve_in_the_admin(ada, 7, status=503))
+    assert "cannot confirm that its values are current" in page
+    approve_in_the_admin(ada, 7, status=404)
+
+
+def test_the_admin_needs_no_leader_for_a_wrong_link_or_a_form_that_it_refuses(cluster, ada):
+    with leader_down(cluster):
+        ada.get(f"{LIST}requests/7/", status=404)
+        ada.post(f"{LIST}switch-off/?name=PRICE", {"nonce": uuid.uuid4()}, status=400)
 
 
 def test_an_answer_that_the_database_has_lost_is_not_taken_for_success(cluster):
