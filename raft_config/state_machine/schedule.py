@@ -58,6 +58,13 @@ def is_end(stored: Scheduled) -> bool:
     return isinstance(read_scheduled(stored), TemporaryEnd)
 
 
+def is_missed(stored: Scheduled, now: float) -> bool:
+    """Whether the row is a temporary change whose end has passed before it could start."""
+    if stored.is_request or stored.expires_at is None:
+        return False
+    return stored.expires_at <= now
+
+
 def read_scheduled(stored: Scheduled) -> Pending:
     """Convert a row of the schedule to the type that it stands for."""
     if stored.is_request:

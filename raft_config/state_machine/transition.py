@@ -25,6 +25,7 @@ from .commands import (
 )
 from .requests import ChangeRequest
 from .rewriting import rewritten
+from .schedule import is_missed
 from .setting_values import NO_NESTING, Nesting, Texts, set_values
 from .state import (
     KEPT_SKIPS,
@@ -199,8 +200,7 @@ def _fire(state: State, command: FireSchedule, index: int) -> Changes:
         return ChangeRequest.of(row).closed(RequestStatus.EXPIRED, expiry_note, index)
     origin = Origin.EXPIRY if row.end_of else Origin.SCHEDULE
     # If there was no leader at `apply_at`, a temporary change may have expired before it starts.
-    is_over = row.expires_at is not None and row.expires_at <= command.fired_at
-    texts = {} if is_over else state.still_wanted(row)
+    texts = {} if is_missed(row, command.fired_at) else state.still_wanted(row)
     nesting = _nesting_when_due(state, row, texts)
     # If all the settings resume the same longer value, use that value's author and comment.
     source = row

@@ -9,10 +9,13 @@ from __future__ import annotations
 
 import hashlib
 import json
+import logging
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from typing import NamedTuple, TypeVar
 
+from django.db import transaction
 from django.db.models import F, Model, Q, QuerySet
 
 from ..conf import get_config
@@ -48,6 +51,7 @@ from ..state_machine import (
     is_internal,
     load_snapshot,
 )
+from ..state_machine.schedule import is_missed
 from ..state_machine.snapshot import read_snapshot
 from ..state_machine.values import has_more_than_value
 from . import archive
@@ -70,6 +74,8 @@ from .rows import (
     scheduled_row,
 )
 from .snapshots import StoredSnapshot, whole_snapshot
+
+logger = logging.getLogger("raft_config.storage")
 
 Commands = Mapping[int, AnyCommand]
 """Commands by the indexes of their entries, in order."""
@@ -218,6 +224,8 @@ class DatabaseMachine:
             except StateMachineError as error:
                 failed = index, error
                 break
+            if isinstance(command, FireSchedule) and command.schedule_id in changes.scheduled:
+                self._log_if_missed(state.scheduled[command.schedule_id], command.fired_at)
             state.apply_changes(command.request_id, index, changes)
             records.extend(changes.records)
             names.update(changes.values)
@@ -245,6 +253,17 @@ class DatabaseMachine:
         self._forget(last_applied, commands)
         old_values = {name: before.get(name) for name in names}
         return hash_of(new_values) - hash_of(old_values), failed
+
+    def _log_if_missed(self, row: Scheduled, fired_at: float) -> None:
+        """A skipped temporary value changes nothing, so the history has no line for it."""
+        if self._is_replay or not is_missed(row, fired_at):
+            return
+        text = (
+            "The temporary value of %s was skipped: scheduled change %d could not start before "
+            "its end. Schedule it again if it is still needed."
+        )
+        warn = partial(logger.warning, text, ", ".join(sorted(row.values)), row.schedule_id)
+        transaction.on_commit(warn, using=self.alias)  # the transaction may be repeated
 
     def touched_by(self, commands: Commands) -> State:
         """The part of the state that these commands refer to."""

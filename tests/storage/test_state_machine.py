@@ -5,6 +5,7 @@ import logging
 import random
 
 import pytest
+from django.db import transaction
 
 from raft_config.core.events import Receive, TakeSnapshot
 from raft_config.core.log import Entry
@@ -20,6 +21,7 @@ from raft_config.state_machine import (
     CancelSchedule,
     CombineParts,
     Command,
+    FileRequest,
     FireSchedule,
     Note,
     Value,
@@ -86,6 +88,51 @@ def test_name_set_and_reset_in_one_batch_is_not_set():
     )
     assert machine.values() == {}
     assert AnsweredRequest.objects.count() == 3
+
+
+SALE = Command("sale", {"Y": "1", "X": "1"}, apply_at=10.0, expires_at=20.0)
+REQUEST = FileRequest("r", {"X": "1"}, encode_command(Command("r")).decode(), {}, 10.0, Note())
+
+
+def fire(machine, command, at):
+    """Store a scheduled change, and let two leaders find it due at that time."""
+    firing = encode_command(FireSchedule.of(1, at))
+    apply(machine, Entry(1, 1, encode_command(command)), Entry(2, 1, firing), Entry(3, 2, firing))
+
+
+def test_temporary_value_that_an_outage_has_skipped_is_logged_once(caplog):
+    machine = DatabaseMachine("default")
+    fire(machine, SALE, at=20.0)
+    assert machine.values() == {}
+    (record,) = caplog.records
+    assert record.levelno == logging.WARNING
+    assert record.message == (
+        "The temporary value of X, Y was skipped: scheduled change 1 could not start before its "
+        "end. Schedule it again if it is still needed."
+    )
+
+
+@pytest.mark.parametrize(
+    ("command", "at"),
+    [
+        pytest.param(SALE, 19.0, id="it starts late"),
+        pytest.param(Command("r", {"X": "1"}, apply_at=10.0), 99.0, id="it has no end"),
+        pytest.param(REQUEST, 99.0, id="a request"),
+    ],
+)
+def test_other_work_that_is_late_is_not_logged_as_skipped(caplog, command, at):
+    machine = DatabaseMachine("default")
+    fire(machine, command, at)
+    assert 1 not in machine.settings().scheduled
+    assert caplog.messages == []
+
+
+def test_skipped_value_is_not_logged_by_a_replay_or_a_transaction_that_fails(caplog):
+    with transaction.atomic():
+        fire(DatabaseMachine("default"), SALE, at=20.0)
+        transaction.set_rollback(True)
+    fire(DatabaseMachine("default", is_replay=True), SALE, at=20.0)
+    assert caplog.messages == []
 
 
 def test_retry_has_one_effect_and_the_first_answer():
