@@ -13,7 +13,7 @@ import time
 import uuid
 from contextlib import suppress
 from dataclasses import replace
-from typing import Final
+from typing import Final, NamedTuple
 
 from django.core.exceptions import ValidationError
 from django.utils.translation import gettext as _
@@ -23,7 +23,15 @@ from ..compat import is_under_test
 from ..conf import ETCD
 from ..conf.problem_log import OngoingProblems
 from ..core.encoding import dump_json
-from ..exceptions import ConflictError, RaftConfigError
+from ..exceptions import (
+    ConflictError,
+    EntryLostError,
+    NotLeaderError,
+    OutcomeUnknownError,
+    PeerUnavailableError,
+    RaftConfigError,
+    UnavailableError,
+)
 from ..live.rollout import Rollout
 from ..live.setting_state import state_in
 from ..models import MAX_COMMENT_CHARACTERS
@@ -55,6 +63,14 @@ KEPT_SECONDS: Final = 30 * 24 * 3600
 MAX_POINTS: Final = 240
 
 _problems: Final = OngoingProblems()
+
+
+class _Failure(NamedTuple):
+    """Why a step or a take-back was not stored; empty if nothing has failed."""
+
+    problem: str = ""
+    is_outage: bool = False
+    """It passes by itself. A notice could only be stored after that, when it is no longer true."""
 
 
 def supervise() -> None:
@@ -125,15 +141,16 @@ def _judge(node: Node, current: RolloutStatus, now: float) -> None:
         tallies.note(rollout.id, current.progress)
     if current.is_over:
         return
-    problem = ""
+    failure = _Failure()
     if current.progress.verdict:
-        problem = _propose(current, TAKE_BACK, Origin.GUARD)
+        failure = _propose(current, TAKE_BACK, Origin.GUARD)
     elif current.due_at is not None and current.due_at <= now and not current.obstacle:
-        problem = _propose(current, NEXT, Origin.ROLLOUT)
+        failure = _propose(current, NEXT, Origin.ROLLOUT)
+    problem = failure.problem
     if problem and problem != current.progress.problem:
         logger.error("The roll-out of %s cannot be changed: %s", current.name, problem)
     progress = replace(current.progress, problem=problem)
-    notice = _give_notice(current, problem, now)
+    notice = "" if failure.is_outage else _give_notice(current, problem, now)
     if notice:
         progress = replace(progress, notices=(*progress.notices, notice))
     if progress != current.progress:
@@ -170,20 +187,24 @@ def _give_notice(current: RolloutStatus, problem: str, now: float) -> str:
     return notice
 
 
-def _propose(current: RolloutStatus, action: str, origin: str) -> str:
-    """Propose the action; return why it failed, or "" if it succeeded or was overtaken."""
+def _propose(current: RolloutStatus, action: str, origin: str) -> _Failure:
+    """Propose the action. It has not failed if it was overtaken."""
     try:
         command = command_for(current, action, Author(origin=origin))
         delivery.send(command)
     except ConflictError:
-        return ""  # another node, or a person, was faster
+        return _Failure()  # another node, or a person, was faster
     except ValidationError as error:
-        return " ".join(error.messages)
+        return _Failure(" ".join(error.messages))
+    except OutcomeUnknownError:  # leave out the request id: nobody has to send it again
+        return _Failure(str(OutcomeUnknownError()), is_outage=True)
+    except (NotLeaderError, UnavailableError, EntryLostError, PeerUnavailableError) as error:
+        return _Failure(str(error), is_outage=True)
     except RaftConfigError as error:
-        return str(error)
+        return _Failure(str(error))
     level = logging.WARNING if action == TAKE_BACK else logging.INFO
     logger.log(level, "%s: %s", current.name, command.note.comment)
-    return ""
+    return _Failure()
 
 
 def _gather_counts(node: Node, current: RolloutStatus, now: float) -> Progress:
