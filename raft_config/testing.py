@@ -147,6 +147,7 @@ def _wrapper(function: Callable[..., Any], override: override_config) -> Callabl
 
 
 _OVERRIDES: Final = "_raft_config_overrides"
+_ORIGINAL_HOOK: Final = "_raft_config_original_hook"
 
 
 def _decorate_class(decorated: type, override: override_config) -> None:
@@ -186,11 +187,15 @@ def _wrap_unittest_class(decorated: Any) -> None:
 
 def _wrap_pytest_class(decorated: Any) -> None:
     set_up = _class_hook(decorated, "setup_class")
+    # Skip the wrapper of a decorated base class: ours enters its overrides too, in the right order.
+    set_up = getattr(set_up, _ORIGINAL_HOOK, set_up)
     tear_down = _class_hook(decorated, "teardown_class")
     entered: list[ExitStack] = []
 
     def setup_class(cls: type) -> None:
-        with _enter_all(decorated, cls) as stack:
+        # pytest passes the class of the first test, which may be nested in the decorated one.
+        owner = cls if issubclass(cls, decorated) else decorated
+        with _enter_all(decorated, owner) as stack:
             set_up(cls)
             # Keep the overrides only if the setup succeeded: otherwise pytest skips teardown_class.
             entered.append(stack.pop_all())
@@ -199,6 +204,7 @@ def _wrap_pytest_class(decorated: Any) -> None:
         with entered.pop() if entered else ExitStack():
             tear_down(cls)
 
+    setattr(setup_class, _ORIGINAL_HOOK, set_up)
     decorated.setup_class = classmethod(setup_class)
     decorated.teardown_class = classmethod(teardown_class)
 

@@ -329,6 +329,23 @@ class TestDecoratedAgain(TestPlain):
         assert (self.seen, config.MAX_ITEMS) == (4, 4)
 
 
+@override_config(MAX_ITEMS=3, SITE_NAME="Deli")
+class Delicatessen:
+    pass
+
+
+@override_config(MAX_ITEMS=4)
+class TestOuter(Delicatessen):
+    class TestNested:
+        def test_values_of_the_outer_class_apply(self):
+            assert (config.MAX_ITEMS, config.SITE_NAME) == (4, "Deli")
+
+    @override_config(MAX_ITEMS=5)
+    class TestNestedAndDecorated:
+        def test_inner_values_win(self):
+            assert (config.MAX_ITEMS, config.SITE_NAME) == (5, "Deli")
+
+
 @override_config(MAX_ITEMS=4)
 class TestFailing:
     @staticmethod
@@ -415,7 +432,7 @@ def test_plain_classes_and_the_fixture_in_a_project_without_database_access(tmp_
         timeout=120,
         check=False,
     )
-    assert "10 passed, 1 error" in ended.stdout, ended.stdout + ended.stderr
+    assert "12 passed, 1 error" in ended.stdout, ended.stdout + ended.stderr
     assert "ERROR test_project.py::TestFailing::test_never_runs - ZeroDivisionError" in ended.stdout
 
 
