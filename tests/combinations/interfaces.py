@@ -17,6 +17,7 @@ from datetime import date, datetime, timedelta, timezone
 from hashlib import sha256
 from importlib import import_module
 from pathlib import Path
+from urllib.parse import urlencode
 
 import time_machine
 from django.apps import apps
@@ -24,7 +25,6 @@ from django.contrib.auth.models import User
 from django.core.files.uploadedfile import SimpleUploadedFile
 from django.core.management import CommandError, call_command
 from django.template.loader import get_template
-from django.test import Client
 from django.urls import reverse
 
 from raft_config import Conditional, config, exceptions, history, proposals, replicate
@@ -32,6 +32,7 @@ from raft_config.signals import config_changed
 
 from ..support.html_forms import read_form
 from .model import MASK
+from .retries import Browser, attempting, remembered, request_id
 
 EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
 
@@ -43,8 +44,6 @@ SCHEDULES = "/admin/raft_config/scheduledchange/"
 
 RESTORED = "raft_config:cluster"
 """The line of the history that says that a backup was restored."""
-
-AUTHOR = {"user": "ada", "comment": "Why"}
 
 CHANGES = (
     "set_values",
@@ -63,7 +62,7 @@ CHANGES = (
 VISITORS = [User(username=f"user{number}") for number in range(24)]
 STAFF = User(username="staff", is_staff=True)
 
-client, approver = Client(), Client()
+client, approver = Browser(), Browser()
 heard = []
 answers = deque(maxlen=1)
 """The last answer of the API, of a command or of a form of the admin."""
@@ -113,6 +112,20 @@ def send_notifications():
 # -- the interfaces
 
 
+def attempt(change_id, name, *arguments):
+    """Call that function so that it can be called again after a crash, with the same id."""
+    with attempting(change_id):
+        return globals()[name](*arguments)
+
+
+def _author():
+    return {"user": "ada", "comment": "Why", **request_id()}
+
+
+def _id_options():
+    return [f"--request-id={value}" for value in request_id().values()]
+
+
 def manage(*words, accepted=(0,)):
     """What a command prints."""
     out = io.StringIO()
@@ -126,12 +139,12 @@ def manage(*words, accepted=(0,)):
 
 
 def _cli(*words, **options):
-    answers.append(json.loads(manage("raft_config", *words, "--json", **options)))
+    answers.append(json.loads(manage("raft_config", *words, *_id_options(), "--json", **options)))
     return answers[-1]
 
 
 def _api(method, path="", data=None):
-    body = "" if data is None else json.dumps(data)
+    body = "" if data is None else json.dumps(data | request_id())
     response = client.generic(method, API + path, body, content_type="application/json")
     assert response.status_code in (200, 202), response.content
     answers.append(response.json())
@@ -219,7 +232,7 @@ def _time_fields(at, until):
 def set_values(interface, values, at, until):
     given = {name: _as_given(value) for name, value in values.items()}
     if interface == "python":
-        config.update(given, **AUTHOR, **_times(at, until))
+        config.update(given, **_author(), **_times(at, until))
     elif interface == "api":
         _api("PATCH", "", {"values": given, **_times_as_text(at, until)})
     elif interface == "cli":
@@ -234,7 +247,7 @@ def set_values(interface, values, at, until):
 def set_conditions(interface, name, conditional, at, until):
     value, when = conditional
     if interface == "python":
-        config.set(name, Conditional(value, when), **AUTHOR, **_times(at, until))
+        config.set(name, Conditional(value, when), **_author(), **_times(at, until))
     elif interface == "api":
         cases = [{"if": condition, "value": case_value} for condition, case_value in when]
         _api("PUT", f"{name}/", {"value": value, "when": cases, **_times_as_text(at, until)})
@@ -259,7 +272,7 @@ def set_conditions(interface, name, conditional, at, until):
 
 def reset(interface, names, at):
     if interface == "python":
-        proposals.propose({}, reset=names, **AUTHOR, **_times(at, None))
+        proposals.propose({}, reset=names, **_author(), **_times(at, None))
     elif interface == "admin":
         _admin(EDITOR, {f"reset-{name}": "on" for name in names} | _time_fields(at, None))
     elif interface == "api" or at:
@@ -271,7 +284,7 @@ def reset(interface, names, at):
 def switch(interface, name, off):
     action = "switch-off" if off else "resume"
     if interface == "python":
-        (config.switch_off if off else config.resume)(name, **AUTHOR)
+        (config.switch_off if off else config.resume)(name, **_author())
     elif interface == "api":
         _api("POST", f"{name}/{action}/", {})
     elif interface == "cli":
@@ -282,7 +295,9 @@ def switch(interface, name, off):
 
 def roll_out(interface, name, value, steps, has_guard):
     if interface == "python":
-        import_module("raft_config.rollouts").start(name, value, steps, guard=has_guard, **AUTHOR)
+        import_module("raft_config.rollouts").start(
+            name, value, steps, guard=has_guard, **_author()
+        )
     elif interface == "api":
         sent = [{"if": condition, "duration": duration} for condition, duration in steps]
         _api("POST", f"{name}/rollout/", {"value": value, "steps": sent, "guard": has_guard})
@@ -301,7 +316,7 @@ def move_rollout(interface, name, action):
     if interface == "python":
         functions = {"next": "next_step", "take-back": "take_back", "continue": "unpause"}
         getattr(import_module("raft_config.rollouts"), functions.get(action, action))(
-            name, **AUTHOR
+            name, **_author()
         )
     elif interface == "api":
         _api("PATCH", f"{name}/rollout/", {"action": action})
@@ -316,7 +331,7 @@ def edit_exception(interface, name, condition, value):
     if interface != "admin":
         flags = import_module("raft_config.flags")
         edit = flags.remove_from_flag if value is None else flags.add_to_flag
-        edit(name, *condition.split(" is one of "), **AUTHOR)
+        edit(name, *condition.split(" is one of "), **_author())
         return
     page = f"{LIST}edit/?name={name}"
     fields = read_form(_read_page(page))
@@ -334,9 +349,9 @@ def edit_exception(interface, name, condition, value):
 def cancel(interface, at):
     number = _number_of(at)
     if interface == "python":
-        proposals.cancel_schedule(number, **AUTHOR)
+        proposals.cancel_schedule(number, **_author())
     elif interface == "api":
-        _api("DELETE", f"schedules/{number}/")
+        _api("DELETE", f"schedules/{number}/?{urlencode(request_id())}")
     elif interface == "cli":
         _cli("cancel", str(number))
     else:
@@ -347,7 +362,7 @@ def edit_plan(interface, due_at, values, until):
     """Give the plan that is due then other values, and another end."""
     number, given = _number_of(due_at), {name: _as_given(value) for name, value in values.items()}
     if interface == "python":
-        proposals.edit_schedule(number, given, **_times(None, until), **AUTHOR)
+        proposals.edit_schedule(number, given, **_times(None, until), **_author())
     elif interface == "api":
         _api("PATCH", f"schedules/{number}/", {"values": given, **_times_as_text(None, until)})
     elif interface == "cli":
@@ -360,7 +375,7 @@ def edit_plan(interface, due_at, values, until):
 def start_early(interface, due_at):
     number = _number_of(due_at)
     if interface == "python":
-        proposals.edit_schedule(number, apply_at=None, **AUTHOR)
+        proposals.edit_schedule(number, apply_at=None, **_author())
     elif interface == "api":
         _api("PATCH", f"schedules/{number}/", {"apply_at": None})
     elif interface == "cli":
@@ -380,7 +395,7 @@ def correct(name, value, until):
 def end_now(interface, due_at):
     number = _number_of(due_at)
     if interface == "python":
-        proposals.end_now(number, **AUTHOR)
+        proposals.end_now(number, **_author())
     elif interface == "api":
         _api("POST", f"schedules/{number}/end/", {})
     elif interface == "cli":
@@ -390,7 +405,8 @@ def end_now(interface, due_at):
 
 
 def _number_of(due_at):
-    (number,) = (row.schedule_id for row in history.scheduled() if row.apply_at == due_at)
+    numbers = remembered(lambda: [(row.schedule_id, row.apply_at) for row in history.scheduled()])
+    (number,) = (number for number, apply_at in numbers if apply_at == due_at)
     return number
 
 
@@ -398,10 +414,10 @@ def go_back(interface, action, index):
     """`action` is "revert" or "restore"."""
     force = {"force": True} if action == "revert" else {}
     if interface == "python" and hasattr(config, action):
-        getattr(config, action)(index, **force, **AUTHOR)
+        getattr(config, action)(index, **force, **_author())
     elif interface == "python":  # a node of an earlier release
         plans = import_module("raft_config.writing.reverts")
-        getattr(plans, f"plan_{action}")(index).propose(**AUTHOR)
+        getattr(plans, f"plan_{action}")(index).propose(**_author())
     elif interface == "admin":
         _admin(f"{HISTORY}{index}/{action}/")
     elif interface == "api":
@@ -428,11 +444,11 @@ def undo_last(interface):
 
 def request(interface, values, at, until):
     """Return the number of the request that the change becomes."""
-    before = _open_numbers()
+    before = remembered(_open_numbers)
     given = {name: _as_given(value) for name, value in values.items()}
     if interface == "python":
         with suppress(exceptions.AwaitingApprovalError):
-            config.update(given, **AUTHOR, **_times(at, until))
+            config.update(given, **_author(), **_times(at, until))
     elif interface == "api":
         _api("PATCH", "", {"values": given, "comment": "Why", **_times_as_text(at, until)})
     elif interface == "cli":
@@ -450,19 +466,28 @@ def answer(interface, number, action):
     """Return whether the answer was accepted."""
     user, browser = ("ada", client) if action == "withdraw" else ("bob", approver)
     if interface == "python":
+        close = getattr(import_module("raft_config.approvals"), action)
+        is_accepted = False
         with suppress(exceptions.StaleRequestError):
-            getattr(import_module("raft_config.approvals"), action)(number, user=user)
+            close(number, user=user, **request_id())
+            is_accepted = True
     elif interface == "api":
         url = f"{API}change-requests/{number}/"
-        response = browser.post(url, {"answer": action}, content_type="application/json")
+        body = {"answer": action, **request_id()}
+        response = browser.post(url, body, content_type="application/json")
         assert response.status_code in (200, 409), response.content
+        is_accepted = response.status_code == 200
     elif interface == "cli":
-        manage("raft_config", action, str(number), f"--user={user}", accepted=(0, 5))
+        words = (action, str(number), f"--user={user}", *_id_options(), "--json")
+        is_accepted = '"status"' in manage("raft_config", *words, accepted=(0, 5))
     else:
         page = f"{LIST}requests/{number}/"
         status = {"approve": "approved", "decline": "declined", "withdraw": "withdrawn"}[action]
-        browser.post(page, read_form(browser.get(page).content.decode()) | {"_answer": status})
-    return number not in _open_numbers()
+        fields = read_form(browser.get(page).content.decode()) | {"_answer": status}
+        is_accepted = browser.post(page, fields).status_code == 302
+    is_closed = number not in _open_numbers()
+    assert is_accepted == is_closed, f"accepted: {is_accepted}, but closed: {is_closed}"
+    return is_accepted
 
 
 def is_refused(name, *arguments):
@@ -496,19 +521,19 @@ def import_file(interface, content, prune):
     """Return whether the file was accepted."""
     text = json.dumps(content)
     if interface == "api":
-        url = f"{API}import/?prune={prune}"
+        url = f"{API}import/?{urlencode({'prune': prune, **request_id()})}"
         return client.post(url, text, content_type="application/json").status_code == 200
     if interface == "admin":
         page, file = f"{LIST}import/", SimpleUploadedFile("settings.json", text.encode())
         review = _press_save(page, {"file": file, "prune": _as_typed(prune)})
         return _press_save(page, shown=review).status_code == 302
     Path("settings.json").write_text(text, "utf-8")
-    words = ("import", "settings.json", "--json", *["--prune"] * prune)
+    words = ("import", "settings.json", "--json", *["--prune"] * prune, *_id_options())
     return '"index"' in manage("raft_config", *words, accepted=(0, 1))
 
 
 def sell(article):
-    return replicate("stock", {"article": article, "count": 1})
+    return replicate("stock", {"article": article, "count": 1}, **request_id())
 
 
 # -- reading
@@ -517,6 +542,11 @@ def sell(article):
 def catch_up():
     """Wait until this node has every change that was made so far."""
     config.read(next(iter(config.all())), consistency="linearizable")
+
+
+def check_voters(count):
+    voters = import_module("raft_config.node.node").get_node().state.configuration.voters
+    assert len(voters) == count, f"the voters are {voters}"
 
 
 def has_leader():

@@ -1,7 +1,7 @@
 """Starts and stops the nodes of one example.
 
 Node a is the only voter, and the others are learners: they forward changes and get the log and
-snapshots, but no election has to be waited for. The simulator and `tests/faults` test elections.
+snapshots, but no election has to be waited for. Only `crashes.FailoverSteps` has three voters.
 """
 
 from __future__ import annotations
@@ -15,6 +15,7 @@ import sys
 import tempfile
 import time
 from contextlib import suppress
+from functools import partial
 from multiprocessing.connection import Client
 from pathlib import Path
 
@@ -56,7 +57,8 @@ def code_of_model(model):
 class Project:
     """The code in a folder, from which nodes are started."""
 
-    def __init__(self, code=ROOT, **config):
+    def __init__(self, code=ROOT, *, bug="", **config):
+        """`bug` names one of `planted.BUGS`."""
         self.config = config
         self.folder = Path(tempfile.mkdtemp(prefix="together"))  # short, for the sockets
         self.template = self.folder / "template.sqlite3"
@@ -66,7 +68,7 @@ class Project:
         environment = {**os.environ, "PYTHONPATH": str(ROOT)}
         environment.pop("DJANGO_SETTINGS_MODULE", None)
         self._process = subprocess.Popen(  # noqa: S603 - our own module
-            [sys.executable, "-m", "tests.combinations.site", str(self.template)],
+            [sys.executable, "-m", "tests.combinations.site", str(self.template), bug],
             cwd=code,
             env=environment,
             stdin=subprocess.PIPE,
@@ -110,7 +112,8 @@ class Node:
             **project.config,
             **config,
         }
-        self._pid = self._calls = None
+        self.has_fuse = False
+        self._pid = self.calls = None
 
     def start(self, model):
         """Run the code that the model has deployed."""
@@ -125,19 +128,21 @@ class Node:
                 "now": START + 60 * model.now,
                 "config": {**self.config, "ENCRYPTION_KEYS": keys},
                 "settings": settings,
+                "has_fuse": self.has_fuse,
             }
         )
-        self._calls = eventually(lambda: Client(str(socket)), errors=OSError)
+        self.calls = eventually(lambda: Client(str(socket)), errors=OSError)
         return self
 
     def stop(self):
-        if self._calls is None:
+        if self.calls is None:
             return
-        os.kill(self._pid, signal.SIGKILL)
+        with suppress(ProcessLookupError):  # it has crashed
+            os.kill(self._pid, signal.SIGKILL)
         with suppress(EOFError, OSError):
-            self._calls.recv()  # until it has gone
-        self._calls.close()
-        self._calls = None
+            self.calls.recv()  # until it has gone
+        self.calls.close()
+        self.calls = None
 
     def remove(self):
         self.stop()
@@ -145,14 +150,19 @@ class Node:
         if servers.KIND != "sqlite":
             servers.drop_database(servers.KIND, self.database)
 
+    def call(self, name, *arguments):
+        self.send(name, arguments)
+        return self.receive(name, arguments)
+
+    def send(self, name, arguments):
+        self.calls.send((name, arguments))
+
+    def receive(self, name, arguments):
+        result, error = self.calls.recv()
+        assert not error, f"{name}{arguments} failed on node {self.node_id}:\n{error}"
+        return result
+
     def __getattr__(self, name):
         if name.startswith("_"):
             raise AttributeError(name)
-
-        def call(*arguments):
-            self._calls.send((name, arguments))
-            result, error = self._calls.recv()
-            assert not error, f"{name}{arguments} failed on node {self.node_id}:\n{error}"
-            return result
-
-        return call
+        return partial(self.call, name)

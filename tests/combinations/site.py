@@ -14,10 +14,11 @@ import signal
 import sys
 import threading
 import traceback
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from datetime import date
 from importlib import import_module
 from multiprocessing.connection import Connection, Listener
+from pathlib import Path
 
 import django
 from django.conf import settings  # noqa: TID251 - this is a project
@@ -33,6 +34,8 @@ from raft_config.storage import sqlite_database
 
 from .. import settings as test_settings
 from ..support import servers
+from . import retries
+from .fuse import Fuse
 from .model import DEFAULTS
 
 
@@ -70,6 +73,8 @@ def run_node(order: dict) -> None:
     logging.basicConfig(filename="log", level=logging.INFO, format="%(asctime)s %(message)s")
     logging.getLogger("django.server").disabled = True
     connection.settings_dict["NAME"] = order["database"]
+    if order["has_fuse"]:
+        Fuse(Path("..")).connect(is_asked=retries.is_attempting)
     declared = dict(declaration(*setting) for setting in order["settings"])
     override_settings(RAFT_CONFIG={**order["config"], "SETTINGS": declared}).enable()
     interfaces = import_module(f"{__package__}.interfaces")
@@ -80,9 +85,10 @@ def run_node(order: dict) -> None:
     interfaces.listen()
     server = ThreadedWSGIServer(("127.0.0.1", order["port"]), WSGIRequestHandler)
     server.set_app(WSGIHandler())
-    threading.Thread(target=server.serve_forever, daemon=True).start()
     with Listener(order["socket"]) as listener:
         calls = listener.accept()
+    # Only now may a peer's message make it crash: the test would not notice that earlier.
+    threading.Thread(target=server.serve_forever, daemon=True).start()
     threading.Thread(target=answer, args=(interfaces, calls), daemon=True).start()
     call_command("raft_tick", stdout=sys.stderr, verbosity=0)
 
@@ -100,7 +106,15 @@ def answer(interfaces: object, calls: Connection) -> None:
 
 
 def main() -> None:
-    prepare(sys.argv[1])
+    template, bug = sys.argv[1:]
+    prepare(template)
+    with ExitStack() as stack:
+        if bug:
+            stack.enter_context(import_module(f"{__package__}.planted").plant(bug))
+        fork_nodes()
+
+
+def fork_nodes() -> None:
     signal.signal(signal.SIGCHLD, signal.SIG_IGN)
     print("ready", flush=True)  # noqa: T201 - for the test
     for line in sys.stdin:

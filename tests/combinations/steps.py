@@ -67,7 +67,7 @@ class Steps:
         self.comparison = comparison(self.model)
         self.numbers = count(100)
         self.exports, self.backups = [], []
-        self.nodes = [Node(project, "a")]
+        self.nodes = [self._new_node("a")]
         self.spare = Node(project, "spare")
         """Alone. It restores a backup after each step."""
         self._restart()
@@ -492,7 +492,7 @@ class Steps:
 
     @step(needs=lambda self: len(self.nodes) < 2)
     def join(self):
-        node = Node(self.project, f"b{next(self.numbers)}", JOIN=self.nodes[0].url, LEARNER=True)
+        node = self._new_node(f"b{next(self.numbers)}", JOIN=self.nodes[0].url, LEARNER=True)
         self.nodes.append(node.start(self.model))
         eventually(node.catch_up)
         self.comparison.forget_signals(self.nodes)
@@ -512,6 +512,9 @@ class Steps:
             for setting, value in end.values.items()
         )
         return is_whole and is_plain
+
+    def _new_node(self, node_id, **config):
+        return Node(self.project, node_id, **config)
 
     def _node(self, which):
         return pick(self.nodes, which)
