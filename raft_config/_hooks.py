@@ -7,9 +7,8 @@ implements it. The path is imported at the first call, so a process loads only t
 from __future__ import annotations
 
 from collections.abc import Callable
+from importlib import import_module
 from typing import Any, Final
-
-from django.utils.module_loading import import_string
 
 _paths: Final[dict[str, str]] = {}
 
@@ -23,6 +22,8 @@ def hook(name: str) -> Callable[..., Any]:
     """Return a function that calls the implementation registered under this name."""
 
     def call(*arguments: Any) -> Any:
-        return import_string(_paths[name])(*arguments)
+        # Not Django's `import_string`: the state machine, which knows no framework, has a hook.
+        module, _, function = _paths[name].rpartition(".")
+        return getattr(import_module(module), function)(*arguments)
 
     return call

@@ -5,12 +5,13 @@ Every change passes through `writing.admitting.gate`, which files a request if o
 carries out.
 """
 
-from ..state_machine import ChangeRequest
+from ..state_machine import ChangeRequest, RequestStatus
 from ..writing.admitting.gate import without_approval
 from .requests import approve, decline, find_request, open_requests, why_outdated, withdraw
 
 __all__ = [
     "ChangeRequest",
+    "RequestStatus",
     "approve",
     "decline",
     "find_request",

@@ -31,6 +31,7 @@ from .._deprecation import warn_renamed
 from ..conf import get_config
 from ..conf.translation import localized_message
 from ..exceptions import InvalidCommandError, InvalidImportError, noop
+from ..history.records import name_list
 from ..history.states import current_states
 from ..live.attribute_checks import check_attributes
 from ..live.cache import latest
@@ -99,7 +100,7 @@ def make_export(
     `is_selection` is False if `names` is simply every setting that the user may see.
     """
     settings = declared()
-    chosen = sorted(set(settings if names is None else names))
+    chosen = sorted(set(settings if names is None else name_list(names)))
     for name in chosen:
         if name not in settings:
             problem = noop("There is no setting %(name)s, so it cannot be exported.")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -10,7 +11,7 @@ from ..schema import MASK, Conditional, own, setting_of
 from ..schema.formatting import written_text
 from ..schema.masking import revealing_unknown
 from ..schema.strict_json import UnreadableValue
-from ..state_machine import Record
+from ..state_machine import Record, is_internal
 
 
 def decode(name: str, text: str | None) -> Any:
@@ -29,6 +30,11 @@ def decode(name: str, text: str | None) -> Any:
         return own(setting.default)
     with revealing_unknown(is_allowed=False):
         return written_text(name, text, lambda _setting, value: _for_programs(value))
+
+
+def decode_values(texts: Mapping[str, str | None]) -> dict[str, Any]:
+    """`decode` for each setting. The package's own records are not settings, and are left out."""
+    return {name: decode(name, text) for name, text in texts.items() if not is_internal(name)}
 
 
 def _for_programs(value: Any) -> Any:

@@ -18,8 +18,10 @@ import math
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
+from datetime import datetime
 from functools import cached_property
 
+from .._time import optional_datetime_at
 from ..live.setting_state import SettingState, state_in
 from ..node.upkeep import ends_while_off
 from ..schema.resolution import is_same_with_conditions
@@ -120,6 +122,14 @@ class Span:
     """Whether the value is meant to interrupt a longer temporary value."""
     is_resumed: bool = False
     """Whether this is a temporary value that continues after an interruption."""
+
+    @property
+    def start_datetime(self) -> datetime | None:
+        return optional_datetime_at(self.start)
+
+    @property
+    def end_datetime(self) -> datetime | None:
+        return optional_datetime_at(self.end)
 
     @property
     def is_return(self) -> bool:

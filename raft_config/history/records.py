@@ -20,6 +20,7 @@ from django.db.models import Max, Min, Q, QuerySet, TextField, Value
 from django.db.models.functions import Coalesce, Concat, Lower, StrIndex, Substr
 from django.db.models.lookups import IContains, IStartsWith
 
+from .._time import is_timestamp
 from ..conf import get_config
 from ..conf.isolation import refuse_real_database
 from ..exceptions import HistoryUnavailableError
@@ -32,6 +33,7 @@ from ..state_machine import (
     HISTORY_ENTRIES,
     INTERNAL,
     REQUEST,
+    Answer,
     ChangeRequest,
     Origin,
     Plan,
@@ -39,6 +41,7 @@ from ..state_machine import (
     Scheduled,
     State,
     TemporaryEnd,
+    index_of,
     is_internal,
     read_scheduled,
     rewritten,
@@ -72,8 +75,8 @@ def changes(
     names: Collection[str] | None = None,
     user: str = "",
     origin: str = "",
-    since: datetime | None = None,
-    until: datetime | None = None,
+    since: datetime | float | None = None,
+    until: datetime | float | None = None,
     text: str = "",
     user_prefix: str = "",
     searched_values: Collection[str] = (),
@@ -113,8 +116,8 @@ def matching_rows(
     names: Collection[str] | None = None,
     user: str = "",
     origin: str = "",
-    since: datetime | None = None,
-    until: datetime | None = None,
+    since: datetime | float | None = None,
+    until: datetime | float | None = None,
     text: str = "",
     user_prefix: str = "",
     searched_values: Collection[str] = (),
@@ -122,19 +125,16 @@ def matching_rows(
     after_index: int | None = None,
 ) -> QuerySet[ChangeRow]:
     """The rows that pass the filters of `changes`."""
-    if not all(isinstance(at, datetime) for at in (since, until) if at):
-        raise TypeError("Give `since` and `until` as datetimes, such as timezone.now().")
     if names is not None:
-        if isinstance(names, str):
-            names = [names]
+        names = name_list(names)
         former_names = [old for old, name in present_names().items() if name in names]
         names = {*names, *former_names}
     filters: dict[str, Any] = {
         "name__in": names,
         "user": user or None,
         "origin": origin or None,
-        "changed_at__gte": since and since.timestamp(),
-        "changed_at__lt": until and until.timestamp(),
+        "changed_at__gte": _timestamp(since),
+        "changed_at__lt": _timestamp(until),
         "index__lt": before_index,
         "index__gt": after_index,
     }
@@ -149,9 +149,27 @@ def matching_rows(
             _contains("name", text)
             | Q(name__in=_names_with_label(text))
             | _contains("comment", text)
-            | Q(in_old_value | in_new_value, name__in=searched_values)
+            | Q(in_old_value | in_new_value, name__in=name_list(searched_values))
         )
     return rows
+
+
+def _timestamp(moment: datetime | float | None) -> float | None:
+    if isinstance(moment, datetime):
+        return moment.timestamp()
+    if moment and not is_timestamp(moment):
+        raise TypeError(
+            "Give `since` and `until` as datetimes, such as timezone.now(), or as seconds since "
+            "1970."
+        )
+    return moment
+
+
+def name_list(names: Iterable[str]) -> list[str]:
+    """The names that a program has given. One string is one name, and not a list of letters."""
+    if names and isinstance(names, str):
+        return [names]
+    return list(names)
 
 
 def _names_with_label(text: str) -> list[str]:
@@ -195,6 +213,8 @@ def latest(names: Collection[str] | None = None) -> dict[str, Change]:
 
     It includes changes under the former names of a setting. Maintenance is not a change.
     """
+    if names is not None:
+        names = name_list(names)
     if names is not None and len(names) == 1:  # without scanning its older changes
         (name,) = names
         last = recent(name, 1)
@@ -218,6 +238,8 @@ def plans(
     before_index: int | None = None,
 ) -> Iterator[Plan]:
     """What was scheduled and cancelled, newest first, with only the values of `names`."""
+    if names is not None:
+        names = name_list(names)
     rows = PlanRecord.objects.using(database()).filter(index__gt=after_index or 0)
     if before_index is not None:
         rows = rows.filter(index__lt=before_index)
@@ -269,9 +291,12 @@ def texts_at(index: int) -> Texts:
     return {name: state.past_text for name, state in states.items() if state.past_text is not None}
 
 
-def difference(from_index: int, to_index: int) -> dict[str, tuple[str | None, str | None]]:
+def difference(
+    from_index: int | Answer, to_index: int | Answer
+) -> dict[str, tuple[str | None, str | None]]:
     """The names that differ between two indexes, with both encoded values."""
-    before, after = texts_at(from_index), texts_at(to_index)
+    before = texts_at(index_of(from_index))
+    after = texts_at(index_of(to_index))
     return {
         name: (before.get(name), after.get(name))
         for name in sorted(before.keys() | after.keys())

@@ -43,8 +43,8 @@ def current_state(name: str) -> SettingState:
 def timeline(name: str) -> Timeline:
     """From when until when visitors get which value of a setting. Raises KeyError.
 
-    Each of its `spans` has a `start` (None for now), an `end` (None for never), and the value in
-    `state.in_force`.
+    Each of its `spans` has a `start_datetime` (None for now), an `end_datetime` (None for never),
+    and the value in `state.in_force`. `start` and `end` are the same times in seconds.
     """
     if name not in declared():
         raise KeyError(name)

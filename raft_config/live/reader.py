@@ -84,7 +84,8 @@ class Reader:
     def _context(self, request: HttpRequest | None = None, **known: Any) -> ContextReader:
         """Read for a given visitor, even without a request: `config.context(user=user).NAME`.
 
-        `known` has the user and other attributes that conditions use. Raises TypeError.
+        `known` has the user and other attributes that conditions use. The result also has `get`,
+        `get_many`, `all` and `as_dict`. Raises TypeError.
         """
         if not (request is None or hasattr(request, "META") or hasattr(request, "user")):
             raise TypeError(f"{request!r} is not a request. To name a user, write user=...")
@@ -202,7 +203,10 @@ class _Reusable:
 
 
 class ContextReader(_Reusable):
-    """Reads settings for one visitor. As a context manager, it applies to all reads inside."""
+    """Reads settings for one visitor. As a context manager, it applies to all reads inside.
+
+    Its methods have the names of RESERVED_NAMES, so none of them hides a setting.
+    """
 
     def __init__(self, reader: Reader, visitor: Visitor) -> None:
         self._reader = reader
@@ -216,6 +220,22 @@ class ContextReader(_Reusable):
         if name.startswith("_") or name not in self._reader:  # `copy` calls this before `__init__`
             raise unknown_attribute(name)
         return self[name]
+
+    def get(self, name: str, default: Any = None) -> Any:
+        with visiting(self._visitor):
+            return self._reader.get(name, default)
+
+    def get_many(self, *names: str) -> dict[str, Any]:
+        with visiting(self._visitor):
+            return self._reader.get_many(*names)
+
+    def all(self) -> dict[str, Any]:
+        with visiting(self._visitor):
+            return self._reader.all()
+
+    def as_dict(self, group: str | None = None) -> dict[str, Any]:
+        with visiting(self._visitor):
+            return self._reader.as_dict(group)
 
     def __enter__(self) -> None:
         self._enter(visiting(self._visitor))

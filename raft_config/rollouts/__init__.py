@@ -2,8 +2,8 @@
 
     rollouts.start("NEW_CHECKOUT", True, [("staff", "1h"), ("10 %", "1d")])
 
-Each change takes `user`, `comment`, `expected_index`, `request_id` and `timeout_seconds`, returns
-the index of its entry, and raises as `config.set`.
+Each change takes the options of a write, returns the index of its entry, and raises as
+`config.set`.
 
 A roll-out is stored with its setting's value, beside the conditions (`live.rollout`). So it follows
 the setting through a rename, a snapshot, a backup and a move to etcd. Any other change of the
@@ -28,9 +28,18 @@ from .._lazy import exports
 if TYPE_CHECKING:
     from .actions import next_step, pause, status, take_back, unpause
     from .changes import start
-    from .progress import RolloutStatus, under_way
+    from .progress import RolloutState, RolloutStatus, under_way
 
-__all__ = ["RolloutStatus", "next_step", "pause", "start", "status", "take_back", "unpause"]
+__all__ = [
+    "RolloutState",
+    "RolloutStatus",
+    "next_step",
+    "pause",
+    "start",
+    "status",
+    "take_back",
+    "unpause",
+]
 
 # Internal: do not use these in new programs. They stay because earlier releases exported them.
 __all__ += ["under_way"]
@@ -41,6 +50,6 @@ __getattr__ = exports(
     {
         ".actions": ("next_step", "pause", "status", "take_back", "unpause"),
         ".changes": ("start",),
-        ".progress": ("RolloutStatus", "under_way"),
+        ".progress": ("RolloutState", "RolloutStatus", "under_way"),
     },
 )

@@ -5,14 +5,14 @@ from __future__ import annotations
 import time
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
-from datetime import timezone
+from datetime import datetime, timezone
 from itertools import takewhile
 from typing import Any, Final
 
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_lazy
 
-from .._time import datetime_at
+from .._time import datetime_at, optional_datetime_at
 from ..conf import get_config
 from ..history import records
 from ..history.comments import translate_generated
@@ -47,6 +47,7 @@ class RolloutState(StrEnum):
     """In the first four states a roll-out is under way, and in the others it is over."""
 
     RUNNING = "running"
+    """Each step is taken when it is due, and the guard lets it pass."""
     PAUSED = "paused"
     """No further step is taken, but the guard keeps watching."""
     OFF = "switched off"
@@ -183,6 +184,10 @@ class RolloutStatus:
         """When the time of the step is over; None unless the roll-out runs."""
         seconds = self.rollout.steps[self.rollout.step].seconds
         return self.since + seconds if self.state == RUNNING else None
+
+    @property
+    def due_at_datetime(self) -> datetime | None:
+        return optional_datetime_at(self.due_at)
 
     @property
     def tally(self) -> Tally:

@@ -73,6 +73,7 @@ if TYPE_CHECKING:
     from .state import Record as Record
     from .state import Scheduled as Scheduled
     from .state import State as State
+    from .state import index_of as index_of
     from .string_enum import Origin as Origin
     from .string_enum import RequestStatus as RequestStatus
     from .string_enum import StrEnum as StrEnum
@@ -141,6 +142,7 @@ _NAMES = {
         "Record",
         "Scheduled",
         "State",
+        "index_of",
     ),
     ".switching": ("changed_text", "inner_texts", "is_off", "switched_text"),
     ".transition": ("apply",),

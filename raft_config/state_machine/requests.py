@@ -14,11 +14,13 @@ import json
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import astuple, dataclass, replace
-from typing import Final
+from datetime import datetime
+from typing import Any, Final
 
+from .._time import utc_datetime_at
 from ..exceptions import InvalidCommandError, UnknownCommandError
 from .commands import CancelSchedule, Command, decode_command
-from .state import REQUEST, Answer, Changes, Note, Record, Scheduled, note_from
+from .state import REQUEST, Answer, Changes, Note, Record, Scheduled, decode_values, note_from
 from .string_enum import RequestStatus
 
 DECISIONS: Final = (RequestStatus.APPROVED, RequestStatus.DECLINED, RequestStatus.WITHDRAWN)
@@ -105,6 +107,15 @@ class ChangeRequest:
     def names(self) -> list[str]:
         """The settings that it is about."""
         return sorted({*self.texts, *self.switch})
+
+    @property
+    def deadline_datetime(self) -> datetime:
+        return utc_datetime_at(self.deadline)
+
+    @property
+    def decoded_values(self) -> dict[str, Any]:
+        """The values by name, as `history.decode` returns them. A secret is masked."""
+        return decode_values(self.texts)
 
     def filed(self) -> Changes:
         values = {**self.texts, REQUEST: self.encoded_command}

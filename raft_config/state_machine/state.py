@@ -11,10 +11,13 @@ from __future__ import annotations
 import json
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
+from datetime import datetime
 from itertools import pairwise
 from typing import Any, TypeVar
 
 from .._deprecation import warn_renamed
+from .._hooks import hook
+from .._time import optional_datetime_at, utc_datetime_at
 from .switching import inner_texts, is_off, kept_text
 from .values import Value
 
@@ -56,8 +59,12 @@ MUTED_AS_COPY = "true"
 MUTED_UNLESS_MOVED = '"unless moved"'
 """The value of MUTED that exempts a site that has only moved, and has notified before."""
 
+decode_values: Callable[[Mapping[str, str | None]], dict[str, Any]] = hook("decode_values")
+"""Only for programs that have received a record. Applying a command never decodes a value."""
+
 Key = TypeVar("Key")
 Content = TypeVar("Content")
+Index = TypeVar("Index", bound=int | None)
 
 
 @dataclass(frozen=True, slots=True)
@@ -72,6 +79,10 @@ class Note:
     node: str = ""
     """The node that received the change."""
     comment: str = ""
+
+    @property
+    def changed_at_datetime(self) -> datetime:
+        return utc_datetime_at(self.changed_at)
 
 
 def note_from(items: Sequence[Any]) -> Note:
@@ -92,6 +103,14 @@ class Answer:
     conflicts: tuple[str, ...] = ()
     result: str = ""
     """What a state machine of the project returned or raised, as JSON; "" for None."""
+
+    def __index__(self) -> int:
+        return self.index
+
+
+def index_of(change: Answer | Index) -> int | Index:
+    """Some writes return an index, and others an answer. A program may pass on either."""
+    return change.index if isinstance(change, Answer) else change
 
 
 @dataclass(frozen=True, slots=True)
@@ -117,6 +136,19 @@ class Scheduled:
     An end maps each to the id of the longer value's end, or to 0 if there is none. A change that
     has not started maps each to 0.
     """
+
+    @property
+    def apply_at_datetime(self) -> datetime:
+        return utc_datetime_at(self.apply_at)
+
+    @property
+    def expires_at_datetime(self) -> datetime | None:
+        return optional_datetime_at(self.expires_at)
+
+    @property
+    def decoded_values(self) -> dict[str, Any]:
+        """The values by name, as `history.decode` returns them. A secret is masked."""
+        return decode_values(self.values)
 
     @property
     def guard(self) -> int:
@@ -156,6 +188,10 @@ class Record:
         return self.note.changed_at
 
     @property
+    def changed_at_datetime(self) -> datetime:
+        return utc_datetime_at(self.changed_at)
+
+    @property
     def user(self) -> str:
         """Who made the change; "" if that is not known."""
         return self.note.user
@@ -193,6 +229,19 @@ class Plan:
 
     If the entry resumed several ends, all except the first are listed here too.
     """
+
+    @property
+    def apply_at_datetime(self) -> datetime | None:
+        return optional_datetime_at(self.apply_at)
+
+    @property
+    def expires_at_datetime(self) -> datetime | None:
+        return optional_datetime_at(self.expires_at)
+
+    @property
+    def decoded_values(self) -> dict[str, Any]:
+        """The values by name, as `history.decode` returns them. A secret is masked."""
+        return decode_values(self.values)
 
 
 @dataclass(frozen=True, slots=True)

@@ -38,6 +38,7 @@ class RequestStatus(StrEnum):
     """The status of a request for approval."""
 
     OPEN = "open"
+    """Waiting for an answer."""
     APPROVED = "approved"
     """Approved by a second person. The same log entry made the change."""
     DECLINED = "declined"

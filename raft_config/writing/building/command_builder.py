@@ -14,6 +14,7 @@ from typing import Any
 from django.core.exceptions import ValidationError
 from django.utils import timezone
 
+from ..._time import MAX_TIMESTAMP
 from ...conf import did_you_mean, get_config
 from ...exceptions import InvalidCommandError, noop
 from ...history.states import current_states
@@ -42,9 +43,6 @@ from .unknown_parts import require_known_rules
 
 COMPARISONS_VERSION = 5
 """Comparisons of this protocol version or later are checked one by one; for others, see `_salt`."""
-
-MAX_TIMESTAMP = datetime.fromisoformat("9999-01-01T00:00:00+00:00").timestamp()
-"""A later time could overflow `datetime` in some time zones."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any, NamedTuple
 
+from ...history.decoding import decode
 from ...schema import MASK, Conditional, declared, for_everybody
 from ...schema.encryption import STORED as ENCRYPTED
 from ...schema.strict_json import typed_text
@@ -16,6 +17,16 @@ class Difference(NamedTuple):
     old: str | None
     """Encoded, for `history.decode`; None if the setting has its default. Likewise `new`."""
     new: str | None
+
+    @property
+    def old_value(self) -> Any:
+        """The value before the change, as `history.decode` returns it. A secret is masked."""
+        return decode(self.name, self.old)
+
+    @property
+    def new_value(self) -> Any:
+        """The value after the change, in the same form."""
+        return decode(self.name, self.new)
 
     @classmethod
     def of_values(cls, name: str, old: Any, new: Any) -> Difference:
