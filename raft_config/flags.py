@@ -34,7 +34,10 @@ from .schema.flag_names import setting_name as setting_name  # noqa: PLC0414 - p
 from .schema.text import parse_boolean
 
 if TYPE_CHECKING:
+    from typing_extensions import Unpack
+
     from .live.api_views import ApiCall
+    from .writing.answering.options import ListOptions, SettingOptions
 
 __all__ = [
     "FlagRequiredMixin",
@@ -95,7 +98,12 @@ def _has_rules(flag: str) -> bool:
 
 
 def add_to_flag(
-    flag: str, attribute: str, *values: Any, user: object = "", comment: str = ""
+    flag: str,
+    attribute: str,
+    *values: Any,
+    user: object = "",
+    comment: str = "",
+    **options: Unpack[ListOptions],
 ) -> bool:
     """Add values to the rule "ATTRIBUTE is one of ...: on"; return whether one was new.
 
@@ -106,20 +114,31 @@ def add_to_flag(
     It raises like `config.set`, and InvalidCommandError during a temporary value, or if a
     scheduled change would undo the edit. A roll-out goes on.
     """
-    return _edit_list(flag, attribute, values, adds=True, user=user, comment=comment)
+    return _edit_list(
+        flag, attribute, values, {"user": user, "comment": comment, **options}, adds=True
+    )
 
 
 def remove_from_flag(
-    flag: str, attribute: str, *values: Any, user: object = "", comment: str = ""
+    flag: str,
+    attribute: str,
+    *values: Any,
+    user: object = "",
+    comment: str = "",
+    **options: Unpack[ListOptions],
 ) -> bool:
     """The opposite of `add_to_flag`. Another rule may still give the flag to these visitors."""
-    return _edit_list(flag, attribute, values, adds=False, user=user, comment=comment)
+    return _edit_list(
+        flag, attribute, values, {"user": user, "comment": comment, **options}, adds=False
+    )
 
 
-def _edit_list(flag: str, attribute: str, values: Sequence[Any], **options: Any) -> bool:
+def _edit_list(
+    flag: str, attribute: str, values: Sequence[Any], options: SettingOptions, *, adds: bool
+) -> bool:
     from .writing.planning.flag_lists import edit_list  # noqa: PLC0415 - most processes only read
 
-    return edit_list(declared_name(flag), attribute, values, **options)
+    return edit_list(declared_name(flag), attribute, values, options, adds=adds)
 
 
 def flag_required(flag: str, redirect_to: Any = None) -> Callable[[ViewFunction], ViewFunction]:

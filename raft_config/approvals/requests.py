@@ -38,7 +38,8 @@ from ..state_machine import (
 from ..writing.admitting.authors import is_author
 from ..writing.admitting.gate import needing_approval, require_account
 from ..writing.admitting.stale_requests import outdated_among
-from ..writing.answering.from_python import AnswerOptions, write_from_python
+from ..writing.answering.from_python import write_from_python
+from ..writing.answering.options import AnswerOptions, check_options
 from ..writing.answering.outcomes import Writable
 from ..writing.answering.stored_change import StoredChange
 from ..writing.building.command_builder import Author, expectations, move_needed, username_of
@@ -214,19 +215,22 @@ def waiting_for(user: Any, among: Iterable[ChangeRequest]) -> list[ChangeRequest
 def approve(number: int, *, user: object, **options: Unpack[AnswerOptions]) -> int:
     """Validate the request again, and make its change; return the index of that entry.
 
-    It takes `comment`, `request_id` and `timeout_seconds`. Raises ApprovalRefusedError if this user
-    may not, StaleRequestError if the request is closed or out of date, and as `config.set`.
+    Raises ApprovalRefusedError if this user may not, StaleRequestError if the request is closed or
+    out of date, and as `config.set`.
     """
+    check_options("approvals.approve", options, AnswerOptions)
     return _close(number, RequestStatus.APPROVED, Author(user, **options))
 
 
 def decline(number: int, *, user: object, **options: Unpack[AnswerOptions]) -> int:
     """Close somebody else's request without a change. Like `approve`."""
+    check_options("approvals.decline", options, AnswerOptions)
     return _close(number, RequestStatus.DECLINED, Author(user, **options))
 
 
 def withdraw(number: int, *, user: object, **options: Unpack[AnswerOptions]) -> int:
     """Close one's own request without a change. Like `approve`."""
+    check_options("approvals.withdraw", options, AnswerOptions)
     return _close(number, RequestStatus.WITHDRAWN, Author(user, **options))
 
 

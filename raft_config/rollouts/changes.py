@@ -22,9 +22,10 @@ from ..schema.codec import validation_error
 from ..schema.conditions.conditional import parse_condition
 from ..schema.strict_json import with_fields, with_salt
 from ..schema.text import parse_duration
-from ..state_machine import Answer, Command, Origin, StrEnum, has_conditions
+from ..state_machine import Answer, Command, Origin, StrEnum, has_conditions, index_of
 from ..writing.admitting import gate
-from ..writing.answering.from_python import Options, PlanOptions, write_from_python
+from ..writing.answering.from_python import write_from_python
+from ..writing.answering.options import Options, ValueOptions, check_options
 from ..writing.answering.stored_change import StoredChange
 from ..writing.building.command_builder import (
     Author,
@@ -121,8 +122,8 @@ def start(
     *,
     guard: bool = True,
     min_requests: int | None = None,
-    expected_index: int | None = None,
-    **options: Unpack[PlanOptions],
+    expected_index: int | Answer | None = None,
+    **options: Unpack[ValueOptions],
 ) -> int:
     """Give `value` to the visitors of each step in turn, and then to everybody; return the index.
 
@@ -130,6 +131,7 @@ def start(
     with a share waits for evidence. At `expires_at`, the previous value returns, even if the
     roll-out has finished by then. Raises as `config.set`.
     """
+    check_options("rollouts.start", options, ValueOptions)
     delivery.read_latest(name, options.get("timeout_seconds"))
 
     def make_plan() -> ChangePlan:
@@ -139,7 +141,7 @@ def start(
             steps,
             guard=guard,
             min_requests=min_requests,
-            expected_index=expected_index,
+            expected_index=index_of(expected_index),
         )
 
     return propose_plan(make_plan, options).index
@@ -218,7 +220,11 @@ def _require_startable(state: SettingState) -> None:
 
 
 def act(
-    name: str, action: str, *, expected_index: int | None = None, **options: Unpack[Options]
+    name: str,
+    action: str,
+    *,
+    expected_index: int | Answer | None = None,
+    **options: Unpack[Options],
 ) -> int:
     """Perform one of ACTIONS for a user; return the index. Raises as `config.set`.
 
@@ -226,7 +232,8 @@ def act(
     """
     delivery.read_latest(name, options.get("timeout_seconds"))
     return write_from_python(
-        lambda: plan_action(name, action, expected_index=expected_index), Author(**options)
+        lambda: plan_action(name, action, expected_index=index_of(expected_index)),
+        Author(**options),
     ).index
 
 

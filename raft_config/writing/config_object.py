@@ -32,9 +32,13 @@ if TYPE_CHECKING:
 
     from ..live.explanation import Explanation
     from ..live.meta import Meta
-    from .answering.from_python import Options, ResetOptions, SetOptions
+    from ..state_machine import Answer
+    from .answering.options import Options, ResetOptions, SettingOptions, ValueOptions
 
 CONSISTENCIES: Final = ("local", "linearizable")
+
+_TIMES: Final = ("apply_at", "expires_at")
+"""A switch accepts None for these. For a time, it has an error that says more than a TypeError."""
 
 
 class DeclaredConfig(Reader):
@@ -44,9 +48,11 @@ class DeclaredConfig(Reader):
     within `transaction.atomic()`, because a rollback could not undo it. Writes take these options:
 
     - `user`, `comment`: who and why, for the history. A user object gives its name.
+    - `origin`: from where, for the history.
+    - `expected_index`: the index that last set the setting. If another has since, ConflictError.
     - `request_id`: give each retry of a change the same one, and it takes effect once.
-    - `apply_at`: an aware datetime. The change is stored now, and takes effect then.
-    - `expires_at`: an aware datetime, at which the earlier values come back.
+    - `apply_at`: an aware datetime, or seconds since 1970. The change takes effect then.
+    - `expires_at`: a time in the same form, at which the earlier values come back.
 
     ValidationError, InvalidCommandError, ConflictError, NotLeaderError, UnavailableError and
     EntryLostError guarantee that nothing was changed. After OutcomeUnknownError, try again with its
@@ -59,11 +65,12 @@ class DeclaredConfig(Reader):
         name: str,
         value: Any,
         *,
-        expected_index: int | None = None,
-        **options: Unpack[SetOptions],
+        expected_index: int | Answer | None = None,
+        **options: Unpack[ValueOptions],
     ) -> int:
         """Change one setting, if it was last set at `expected_index` (0: not set at all)."""
-        expected = {} if expected_index is None else {name: expected_index}
+        _check_options("set", options, "ValueOptions", tolerated=["reset"])
+        expected: dict[str, Any] = {} if expected_index is None else {name: expected_index}
         return self.update({name: value}, expected=expected, **options)
 
     @hides_secrets
@@ -73,21 +80,28 @@ class DeclaredConfig(Reader):
         *,
         reset: tuple[str, ...] | list[str] = (),
         expected: Mapping[str, int] | None = None,
+        expected_index: int | Answer | None = None,
         request_id: object = None,
         user: object = "",
         comment: object = "",
-        apply_at: datetime | None = None,
-        expires_at: datetime | None = None,
+        origin: str = "python",
+        apply_at: datetime | float | None = None,
+        expires_at: datetime | float | None = None,
         timeout_seconds: float | None = None,
     ) -> int:
-        """Change several settings, and reset others: one entry, all or nothing."""
+        """Change several settings, and reset others: one entry, all or nothing.
+
+        `expected` has the expected index of each setting, by name.
+        """
         answer = _module(".proposals").propose(
             dict(values),  # also accepts pairs, like dict.update()
             reset=reset,
             expected=expected,
+            expected_index=expected_index,
             request_id=request_id,
             user=user,
             comment=comment,
+            origin=origin,
             apply_at=apply_at,
             expires_at=expires_at,
             timeout_seconds=timeout_seconds,
@@ -101,43 +115,54 @@ class DeclaredConfig(Reader):
         **options: Unpack[ResetOptions],
     ) -> int:
         """Return to the declared defaults, even if a later release changes them."""
+        _check_options("reset", options, "ResetOptions", tolerated=["expires_at"])
+        expected = _module(".answering.options").expected_indexes(
+            "config.reset", names, expected, options.pop("expected_index", None)
+        )
         return self.update({}, reset=names, expected=expected, **options)
 
-    def _switch_off(self, name: str, **options: Unpack[Options]) -> int:
+    def _switch_off(self, name: str, **options: Unpack[SettingOptions]) -> int:
         """Off for everybody, until `resume`. Its conditions are kept.
 
         A flag is false meanwhile; another setting has its value for everybody else.
         """
+        _check_options("switch_off", options, "SettingOptions", tolerated=_TIMES)
         return int(_module(".proposals").switch(name, options, off=True))
 
-    def _resume(self, name: str, **options: Unpack[Options]) -> int:
+    def _resume(self, name: str, **options: Unpack[SettingOptions]) -> int:
         """End a `switch_off`: the same visitors get the same values again."""
+        _check_options("resume", options, "SettingOptions", tolerated=_TIMES)
         return int(_module(".proposals").switch(name, options, off=False))
 
     @hides_secrets
     def compare_and_set(
-        self, name: str, old_value: Any, new_value: Any, **options: Unpack[SetOptions]
+        self, name: str, old_value: Any, new_value: Any, **options: Unpack[ValueOptions]
     ) -> bool:
         """Change a setting if its latest value is `old_value`; return whether it was."""
+        _check_options("compare_and_set", options, "ValueOptions")
         return bool(_module(".proposals").compare_and_set(name, old_value, new_value, options))
 
-    def _revert(self, index: int, *, force: bool = False, **options: Unpack[Options]) -> int | None:
+    def _revert(
+        self, index: int | Answer, *, force: bool = False, **options: Unpack[Options]
+    ) -> int | None:
         """Undo the change with this index. Return the new index, or None if nothing had to change.
 
         If one of its settings was changed again since, this raises ConflictError, unless `force` is
         true. A change that was only scheduled is cancelled. Raises HistoryUnavailableError.
         """
+        _check_options("revert", options, "Options")
         new_index: int | None = _module(".undo_from_python").revert(index, options, force=force)
         return new_index
 
     def _restore(
-        self, index: int, *, names: Iterable[str] | None = None, **options: Unpack[Options]
+        self, index: int | Answer, *, names: Iterable[str] | None = None, **options: Unpack[Options]
     ) -> int | None:
         """Set all settings, or only `names`, as they were just after the change with this index.
 
         Return the new index, or None if nothing had to change. Scheduled changes are not cancelled.
         Raises HistoryUnavailableError.
         """
+        _check_options("restore", options, "Options")
         new_index: int | None = _module(".undo_from_python").restore(index, options, names=names)
         return new_index
 
@@ -159,7 +184,7 @@ class DeclaredConfig(Reader):
         name: str,
         *,
         consistency: str = "local",
-        at_least: int | str | None = None,
+        at_least: int | str | Answer | None = None,
         timeout_seconds: float | None = None,
     ) -> Any:
         """A value that is at least as new as requested.
@@ -233,9 +258,10 @@ class DeclaredConfig(Reader):
         name: str,
         value: Any,
         *,
-        expected_index: int | None = None,
-        **options: Unpack[SetOptions],
+        expected_index: int | Answer | None = None,
+        **options: Unpack[ValueOptions],
     ) -> int:
+        _check_options("aset", options, "ValueOptions", tolerated=["reset"])
         return await sync_to_async(self.set)(name, value, expected_index=expected_index, **options)
 
     @hides_secrets
@@ -245,9 +271,13 @@ class DeclaredConfig(Reader):
         *,
         reset: tuple[str, ...] | list[str] = (),
         expected: Mapping[str, int] | None = None,
-        **options: Unpack[SetOptions],
+        expected_index: int | Answer | None = None,
+        **options: Unpack[ValueOptions],
     ) -> int:
-        return await sync_to_async(self.update)(values, reset=reset, expected=expected, **options)
+        _check_options("aupdate", options, "ValueOptions")
+        return await sync_to_async(self.update)(
+            values, reset=reset, expected=expected, expected_index=expected_index, **options
+        )
 
     async def areset(
         self,
@@ -255,31 +285,37 @@ class DeclaredConfig(Reader):
         expected: Mapping[str, int] | None = None,
         **options: Unpack[ResetOptions],
     ) -> int:
+        _check_options("areset", options, "ResetOptions", tolerated=["expires_at"])
         return await sync_to_async(self.reset)(*names, expected=expected, **options)
 
     @hides_secrets
     async def acompare_and_set(
-        self, name: str, old_value: Any, new_value: Any, **options: Unpack[SetOptions]
+        self, name: str, old_value: Any, new_value: Any, **options: Unpack[ValueOptions]
     ) -> bool:
+        _check_options("acompare_and_set", options, "ValueOptions")
         return await sync_to_async(self.compare_and_set)(name, old_value, new_value, **options)
 
     async def aread(self, name: str, **options: Any) -> Any:
         return await sync_to_async(self.read)(name, **options)
 
-    async def _aswitch_off(self, name: str, **options: Unpack[Options]) -> int:
+    async def _aswitch_off(self, name: str, **options: Unpack[SettingOptions]) -> int:
+        _check_options("aswitch_off", options, "SettingOptions", tolerated=_TIMES)
         return await sync_to_async(self._switch_off)(name, **options)
 
-    async def _aresume(self, name: str, **options: Unpack[Options]) -> int:
+    async def _aresume(self, name: str, **options: Unpack[SettingOptions]) -> int:
+        _check_options("aresume", options, "SettingOptions", tolerated=_TIMES)
         return await sync_to_async(self._resume)(name, **options)
 
     async def _arevert(
-        self, index: int, *, force: bool = False, **options: Unpack[Options]
+        self, index: int | Answer, *, force: bool = False, **options: Unpack[Options]
     ) -> int | None:
+        _check_options("arevert", options, "Options")
         return await sync_to_async(self._revert)(index, force=force, **options)
 
     async def _arestore(
-        self, index: int, *, names: Iterable[str] | None = None, **options: Unpack[Options]
+        self, index: int | Answer, *, names: Iterable[str] | None = None, **options: Unpack[Options]
     ) -> int | None:
+        _check_options("arestore", options, "Options")
         return await sync_to_async(self._restore)(index, names=names, **options)
 
     async def _aexplain(
@@ -322,6 +358,14 @@ def wait_until_applied(
     is_applied = node.wait_until_applied(index, remaining_seconds)
     if not (is_applied and reads_reflect(index)):
         raise StaleReadError(index, node.storage.version(), time.monotonic() - begun_at)
+
+
+def _check_options(
+    method: str, options: Iterable[str], allowed: str, tolerated: Iterable[str] = ()
+) -> None:
+    """`check_options`, with the name of its class: that module is loaded with the first write."""
+    module = _module(".answering.options")
+    module.check_options(f"config.{method}", options, getattr(module, allowed), tolerated)
 
 
 @cache

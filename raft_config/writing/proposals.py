@@ -3,16 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from datetime import datetime
 from typing import Any
 
 from ..exceptions import ConflictError
+from ..live.cache import latest
 from ..live.tracebacks import hides_secrets
 from ..schema.strict_json import plain_value
 from ..state_machine import Answer, Origin
-from .answering.from_python import PlanOptions, write_from_python
-from .building.command_builder import Author
+from .answering.from_python import write_from_python
+from .answering.options import SettingOptions, ValueOptions, as_datetime, expected_indexes
+from .building.command_builder import Author, expectations
 from .planning.plan import ChangePlan, plan_switch, propose_plan
+from .planning.reverts import changed_since
 from .sending.delivery import earlier_answer, read_latest
 
 
@@ -22,13 +26,14 @@ def propose(
     *,
     reset: Sequence[str] = (),
     expected: Mapping[str, int] | None = None,
+    expected_index: int | Answer | None = None,
     request_id: object = None,
     timeout_seconds: float | None = None,
     user: object = "",
     comment: object = "",
     origin: str = Origin.PYTHON,
-    apply_at: datetime | None = None,
-    expires_at: datetime | None = None,
+    apply_at: datetime | float | None = None,
+    expires_at: datetime | float | None = None,
     switch: Mapping[str, bool] | None = None,
 ) -> Answer:
     """Set `values` and reset the names in `reset` in one entry, and wait until it is applied here.
@@ -44,25 +49,47 @@ def propose(
     """
     # A single name would be read as a sequence of letters, and a generator can be read only once.
     reset = (reset,) if isinstance(reset, str) else tuple(reset)
+    expected = expected_indexes("config.update", [*values, *reset], expected, expected_index)
     plan = ChangePlan(
         values,
         reset,
         expected=expected or {},
         switch=switch or {},
-        apply_at=apply_at,
-        expires_at=expires_at,
+        apply_at=as_datetime(apply_at),
+        expires_at=as_datetime(expires_at),
     )
     return write_from_python(
         lambda: plan, Author(user, comment, origin, request_id, timeout_seconds)
     )
 
 
-def switch(name: str, options: PlanOptions, *, off: bool) -> int:
-    return propose_plan(lambda: plan_switch(name, off=off), options).index
+def switch(name: str, options: SettingOptions, *, off: bool) -> int:
+    expected_index = options.pop("expected_index", None)
+
+    def make_plan() -> ChangePlan:
+        plan = plan_switch(name, off=off)
+        if expected_index is None:
+            return plan
+        return replace(plan, expected={name: _index_of_value(name, expected_index)})
+
+    return propose_plan(make_plan, options).index
+
+
+def _index_of_value(name: str, expected_index: int | Answer) -> int:
+    """The index to expect, so that `resume` also accepts the one that `switch_off` has returned.
+
+    The state machine compares the index of the value, which a switch leaves as it is.
+    """
+    (index,) = expectations({name: expected_index}).values()
+    loaded = latest()  # before the history is read, so that a change in between is a conflict
+    is_after_value = loaded.index_of(name) < index <= loaded.version
+    if is_after_value and not changed_since([name], index):
+        return loaded.index_of(name)
+    return index
 
 
 @hides_secrets
-def compare_and_set(name: str, old_value: Any, new_value: Any, options: PlanOptions) -> bool:
+def compare_and_set(name: str, old_value: Any, new_value: Any, options: ValueOptions) -> bool:
     def make_plan() -> ChangePlan:
         # A retry: the first attempt has already compared the values.
         if earlier_answer(options.get("request_id")):

@@ -9,7 +9,9 @@ from dataclasses import replace
 from ..exceptions import ConflictError
 from ..live.tracebacks import hides_secrets
 from ..node.node import get_node
-from .answering.from_python import Options, write_from_python
+from ..state_machine import Answer, index_of
+from .answering.from_python import write_from_python
+from .answering.options import Options
 from .answering.outcomes import Writable
 from .building.command_builder import Author, changeable_setting
 from .planning.plan import ChangePlan
@@ -21,7 +23,8 @@ from .sending.delivery import catch_up_to_plan, refuse_within_atomic
 logger = logging.getLogger("raft_config")
 
 
-def revert(index: int, options: Options, *, force: bool) -> int | None:
+def revert(change: int | Answer, options: Options, *, force: bool) -> int | None:
+    index = index_of(change)
     _require_index(index)
 
     def make_plan() -> Writable | None:
@@ -35,7 +38,8 @@ def revert(index: int, options: Options, *, force: bool) -> int | None:
     return _write(make_plan, options)
 
 
-def restore(index: int, options: Options, *, names: Iterable[str] | None) -> int | None:
+def restore(change: int | Answer, options: Options, *, names: Iterable[str] | None) -> int | None:
+    index = index_of(change)
     _require_index(index)
 
     def make_plan() -> Writable | None:

@@ -326,14 +326,14 @@ def test_tenants_are_added_and_removed_and_other_rules_stay(caplog):
 
 @pytest.mark.usefixtures("transactional_db")
 def test_edit_at_the_same_moment_is_kept(monkeypatch):
-    propose = ChangePlan.propose
+    make = ChangePlan.make
 
-    def propose_late(*arguments, **options):
-        monkeypatch.setattr(ChangePlan, "propose", propose)
+    def make_late(*arguments):
+        monkeypatch.setattr(ChangePlan, "make", make)
         add_to_flag("NEW_CHECKOUT", "user", "ADA")
-        return propose(*arguments, **options)
+        return make(*arguments)
 
-    monkeypatch.setattr(ChangePlan, "propose", propose_late)
+    monkeypatch.setattr(ChangePlan, "make", make_late)
     add_to_flag("NEW_CHECKOUT", "user", "ada")
     assert rules() == (("user is one of ADA, ada", True),)
 

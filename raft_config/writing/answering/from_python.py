@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable
-from datetime import datetime
-from typing import TypedDict
 
 from django.core.exceptions import ValidationError
 from django.db import Error as DatabaseFailure
@@ -13,7 +11,7 @@ from django.utils import translation
 
 from ...exceptions import CommandError
 from ...node.node import get_node
-from ...state_machine import Answer, Origin
+from ...state_machine import Answer
 from ..building.command_builder import Author
 from ..forecasting.consequences import Effects, muted_warnings
 from ..forecasting.trial import is_node_muted
@@ -24,65 +22,17 @@ from .replay import Replay
 logger = logging.getLogger("raft_config")
 
 
-class _Common(TypedDict, total=False):
-    comment: object
-    request_id: object
-    timeout_seconds: float | None
-
-
-class AnswerOptions(_Common, total=False):
-    """The options for answering a request for approval. `user` is a separate, required argument."""
-
-    origin: str
-
-
-class Options(AnswerOptions, total=False):
-    """The options of a write without `apply_at` or `expires_at`; see `DeclaredConfig`."""
-
-    user: object
-
-
-class ResetOptions(_Common, total=False):
-    """The options of `config.reset`."""
-
-    user: object
-    apply_at: datetime | None
-
-
-class SetOptions(ResetOptions, total=False):
-    """The options of `config.set`."""
-
-    expires_at: datetime | None
-
-
-class PlanOptions(SetOptions, total=False):
-    """The options of `ChangePlan.propose`."""
-
-    origin: str
-
-
-class RolloutOptions(Options, total=False):
-    """The options of an action on a roll-out."""
-
-    expected_index: int | None
-
-
 def write_from_python(
     make_plan: Callable[[], Writable | None], author: Author, *, may_wait: bool = True
 ) -> Answer:
     """`write` for a program. Raises AwaitingApprovalError if the change has become a request."""
-    describe = _effects_to_log if author.origin == Origin.PYTHON else _no_effects
-    outcome = write(make_plan, author, describe, may_wait=may_wait)
+    outcome = write(make_plan, author, _effects_to_log, may_wait=may_wait)
     for consequence in outcome.consequences:
         level = logging.WARNING if consequence.is_warning else logging.INFO
         logger.log(level, "%s", consequence.text)
     if outcome.waiting:
         raise outcome.waiting
     return Answer(outcome.index)
-
-
-def _no_effects(_plan: Writable | Replay) -> Effects:
-    return Effects([], [])
 
 
 def _effects_to_log(plan: Writable | Replay) -> Effects:

@@ -12,7 +12,7 @@ from django.utils.translation import gettext as _
 
 from ...history.timeline_text import Wording
 from ...live.setting_state import state_in
-from ...schema import Conditional, for_everybody
+from ...schema import MASK, Conditional, for_everybody
 from .consequences import Consequence, ConsequenceKind
 from .differences import Difference
 
@@ -24,7 +24,7 @@ def secret_warnings(
     for name, old_text, _new_text in differences:
         if name not in secrets:
             continue
-        text = _space_warning(secrets[name])
+        text = _text_warning(secrets[name])
         if _is_empty(secrets[name]):
             old = state_in(name, old_text)
             if old.problem or not _is_empty(old.value):
@@ -35,20 +35,25 @@ def secret_warnings(
 
 def is_doubtful(secret: Any) -> bool:
     """Whether this new value may get a warning. It needs no query."""
-    return _is_empty(secret) or bool(_space_warning(secret))
+    return _is_empty(secret) or bool(_text_warning(secret))
 
 
 def _is_empty(secret: Any) -> bool:
     return for_everybody(secret) in (None, "", [], {})
 
 
-def _space_warning(secret: Any) -> str:
+def _text_warning(secret: Any) -> str:
     values = [for_everybody(secret)]
     if isinstance(secret, Conditional):
         values += [value for _condition, value in secret.cases]
     for value in values:
         if not isinstance(value, str):
             continue
+        if value == MASK:  # such as the `old_value` of a change in the history
+            return _(
+                "The secret given for %s is only the mask that is shown in its place. "
+                "To get an earlier secret back, undo the change that replaced it."
+            )
         if value.isspace():
             return _("The secret given for %s has only spaces or line breaks. Enter it again.")
         if _has_outer_space(value):

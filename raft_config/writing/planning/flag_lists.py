@@ -3,24 +3,31 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Iterable, Sequence
-from contextlib import suppress
-from dataclasses import replace
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass, replace
 from typing import Any, Final
 
 from django.db.models import Model
 
 from ...exceptions import ConflictError, InvalidCommandError, noop
 from ...history.states import current_state
+from ...history.timeline_text import PLAIN, Wording
 from ...live.attribute_checks import check_attributes
-from ...live.setting_state import SettingState
+from ...live.cache import latest
+from ...live.setting_state import SettingState, setting_state_of
 from ...schema import Conditional
 from ...schema.conditions import Clause, Condition
 from ...schema.conditions.comparisons import text_of
 from ...schema.conditions.conditional import EXACT, SHARE, WAFFLE_COOKIE
 from ...schema.conditions.operators import NAMING
 from ...schema.strict_json import reworded
-from ..building.command_builder import known_setting
+from ...state_machine import Answer
+from ..answering.from_python import write_from_python
+from ..answering.options import SettingOptions, check_options
+from ..answering.outcomes import Writable
+from ..answering.stored_change import StoredChange
+from ..building.command_builder import Author, expectations, known_setting
+from ..forecasting.consequences import Effects
 from ..sending.delivery import read_latest
 from .plan import ChangePlan
 from .rollout_rules import RolloutRules
@@ -31,10 +38,42 @@ MAX_ATTEMPTS: Final = 100
 """This can be high, because each conflict means that another edit has succeeded."""
 
 
+@dataclass(frozen=True)
+class ListEdit(Writable):
+    """The plan for an edit of a list. A retry is recognised even if others have edited it since."""
+
+    plan: ChangePlan
+    attribute: str
+    values: Sequence[Any]
+    adds: bool
+
+    @property
+    def names(self) -> list[str]:
+        return self.plan.names
+
+    def trial_to_log(self) -> Callable[[], Effects] | None:
+        return self.plan.trial_to_log()
+
+    def effects(self, reader: Any = None, wording: Wording = PLAIN) -> Effects:
+        return self.plan.effects(reader, wording)
+
+    def make(self, author: Author) -> Answer:
+        return self.plan.make(author)
+
+    def contradicts(self, stored: StoredChange) -> bool:
+        """Compare only the edited values: the plan has the whole list as it is now."""
+        (name,) = self.names
+        if name not in stored.names:
+            return True
+        result = _as_conditional(stored.state_of(name))
+        return _lacks_edit(result, self.attribute, self.values, adds=self.adds)
+
+
 def edit_list(
-    name: str, attribute: str, values: Sequence[Any], *, adds: bool, **author: Any
+    name: str, attribute: str, values: Sequence[Any], options: SettingOptions, *, adds: bool
 ) -> bool:
-    """Add or remove `values`, and return whether the flag changed. Retries after a conflict."""
+    """Add or remove `values`, and return whether the flag changed."""
+    check_options("add_to_flag" if adds else "remove_from_flag", options, SettingOptions)
     if not known_setting(name).is_flag:
         raise InvalidCommandError(noop("%(name)s is not a flag."), name=name)
     if not (str(attribute).isidentifier() and values):
@@ -44,36 +83,59 @@ def edit_list(
     for value in values:
         _check_value(value)
 
-    def attempt() -> bool:
-        read_latest(name)
-        state = current_state(name)
-        if state.problem:
-            raise state.problem
-        if rules := RolloutRules.of(state):
-            plan = _plan_during_rollout(rules, attribute, values, adds=adds)
-        else:
-            plan = _plan_edit(state, attribute, values, adds=adds)
-        edited = plan.values.get(name, _as_conditional(state))
-        if not adds:
-            _refuse_if_still_listed(name, edited, attribute, values)
-        is_undone = any(
-            _undoes(later, attribute, values, adds=adds) for later in _later_values(state)
-        )
-        is_changed = not plan.is_empty
-        if is_changed:
-            _refuse_if_not_lasting(state, is_undone=is_undone)
-            plan.propose(**author)
-        elif is_undone:
-            problem = "The list of %s needs no edit now, but a scheduled change will alter that."
-            logger.warning(problem, name)
-        if adds:
-            _log_earlier_exceptions(name, edited, attribute, values)
-        return is_changed
+    author_options: dict[str, Any] = dict(options)
+    expected_index = author_options.pop("expected_index", None)
+    author = Author(**author_options)
 
-    for _ in range(MAX_ATTEMPTS - 1):
-        with suppress(ConflictError):
-            return attempt()
-    return attempt()
+    def make_plan() -> ListEdit | None:
+        read_latest(name, author.timeout_seconds)
+        state = current_state(name)
+        if expected_index is not None:
+            (expected,) = expectations({name: expected_index}).values()
+            if state.index != expected:
+                raise ConflictError((name,))
+        return _plan_list_edit(state, attribute, values, adds=adds)
+
+    attempts = MAX_ATTEMPTS if expected_index is None else 1
+    answer = _write_despite_conflicts(make_plan, author, attempts)
+    if adds:
+        edited = _as_conditional(setting_state_of(name, latest().stored))
+        _log_earlier_exceptions(name, edited, attribute, values)
+    return answer.index != 0
+
+
+def _write_despite_conflicts(
+    make_plan: Callable[[], ListEdit | None], author: Author, attempts: int
+) -> Answer:
+    for _ in range(attempts - 1):
+        try:
+            return write_from_python(make_plan, author)
+        except ConflictError:  # noqa: PERF203 - each attempt is a whole write
+            author = author.after_conflict()
+    return write_from_python(make_plan, author)
+
+
+def _plan_list_edit(
+    state: SettingState, attribute: str, values: Sequence[Any], *, adds: bool
+) -> ListEdit | None:
+    """None if the list needs no edit. Raises InvalidCommandError if the edit would not last."""
+    if state.problem:
+        raise state.problem
+    if rules := RolloutRules.of(state):
+        plan = _plan_during_rollout(rules, attribute, values, adds=adds)
+    else:
+        plan = _plan_edit(state, attribute, values, adds=adds)
+    if not adds:
+        edited = plan.values.get(state.name, _as_conditional(state))
+        _refuse_if_still_listed(state.name, edited, attribute, values)
+    is_undone = any(_undoes(later, attribute, values, adds=adds) for later in _later_values(state))
+    if not plan.is_empty:
+        _refuse_if_not_lasting(state, is_undone=is_undone)
+        return ListEdit(plan, attribute, values, adds)
+    if is_undone:
+        problem = "The list of %s needs no edit now, but a scheduled change will alter that."
+        logger.warning(problem, state.name)
+    return None
 
 
 def _plan_edit(
@@ -138,9 +200,13 @@ def _undoes(later: Conditional, attribute: str, values: Sequence[Any], *, adds: 
     is_same_for_everybody = all(value == later.value for _text, value in later.cases)
     if is_same_for_everybody:  # a launch, or the end of a beta: no list matters after that
         return False
+    return _lacks_edit(later, attribute, values, adds=adds)
+
+
+def _lacks_edit(flag: Conditional, attribute: str, values: Sequence[Any], *, adds: bool) -> bool:
     if adds:
-        return _add_to_lists(later, attribute, values) != later
-    return bool(_listed_values(later, attribute, values))
+        return _add_to_lists(flag, attribute, values) != flag
+    return bool(_listed_values(flag, attribute, values))
 
 
 def _refuse_if_not_lasting(state: SettingState, *, is_undone: bool) -> None:

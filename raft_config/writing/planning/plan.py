@@ -32,9 +32,10 @@ from ...live.rollout import Rollout
 from ...live.setting_state import state_in
 from ...live.tracebacks import hides_secrets
 from ...schema import Conditional, SchemaError, declared, present_names
-from ...state_machine import ROLLOUTS, Answer, Command
+from ...state_machine import ROLLOUTS, Answer, Command, Origin
 from ...storage.command_validation import refuse_temporary_reset
-from ..answering.from_python import PlanOptions, write_from_python
+from ..answering.from_python import write_from_python
+from ..answering.options import Options, ValueOptions, as_datetime, check_options
 from ..answering.stored_change import StoredChange
 from ..building.command_builder import (
     Author,
@@ -274,14 +275,18 @@ class ChangePlan:
     # -- storing
 
     @hides_secrets
-    def propose(self, **options: Unpack[PlanOptions]) -> Answer:
+    def propose(self, **options: Unpack[ValueOptions]) -> Answer:
         """Make the change. It takes options such as `user`, and raises as `config.set` does."""
+        check_options("ChangePlan.propose", options, ValueOptions)
         return propose_plan(lambda: self, options)
 
     @hides_secrets
     def make(self, author: Author) -> Answer:
         """Store the change. Use `outcomes.write` instead of calling this directly."""
         period(self.apply_at, self.expires_at, is_retry=author.request_id is not None)
+        if author.origin == Origin.PART and (self.apply_at or self.expires_at):
+            # Its row in the schedule would be taken for a part of a large change, and never fire.
+            raise InvalidCommandError('The origin "part" is reserved. Choose another one.')
         seconds = author.timeout_seconds
         while True:
             encoding = self.encoded()
@@ -477,13 +482,13 @@ def plan_fields(plan: ChangePlan) -> dict[str, Any]:
     return {plan_field.name: getattr(plan, plan_field.name) for plan_field in fields(ChangePlan)}
 
 
-def propose_plan(make_plan: Callable[[], ChangePlan], options: PlanOptions) -> Answer:
+def propose_plan(make_plan: Callable[[], ChangePlan], options: Options) -> Answer:
     """Make a change from Python, at the times that the options give."""
     author_options: dict[str, Any] = dict(options)
     times = {}
     for key in ("apply_at", "expires_at"):
         if key in author_options:
-            times[key] = author_options.pop(key)
+            times[key] = as_datetime(author_options.pop(key))
     return write_from_python(lambda: replace(make_plan(), **times), Author(**author_options))
 
 

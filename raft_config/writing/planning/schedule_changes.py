@@ -37,11 +37,13 @@ from ...state_machine import (
     Note,
     Origin,
     Scheduled,
+    index_of,
     is_end,
     is_internal,
 )
 from ..admitting.gate import WITHOUT_APPROVAL
-from ..answering.from_python import Options, write_from_python
+from ..answering.from_python import write_from_python
+from ..answering.options import Options, as_datetime, check_options
 from ..answering.outcomes import Writable
 from ..answering.stored_change import StoredChange
 from ..building.command_builder import Author, changeable_setting, check_together
@@ -340,7 +342,7 @@ def utc_datetime(at: float | None) -> datetime | None:
 
 
 def cancel_schedule(
-    schedule_id: int,
+    schedule_id: int | Answer,
     *,
     user: object = "",
     comment: str = "",
@@ -353,16 +355,16 @@ def cancel_schedule(
     If a temporary value has begun, this cancels its end, so the value stays. `end_now` stops it.
     """
     author = Author(user, comment, origin, request_id, timeout_seconds)
-    return write_from_python(lambda: plan_cancel(schedule_id), author)
+    return write_from_python(lambda: plan_cancel(index_of(schedule_id)), author)
 
 
 @hides_secrets
 def edit_schedule(
-    schedule_id: int,
+    schedule_id: int | Answer,
     values: Mapping[str, Any] | None = None,
     *,
-    apply_at: datetime | EllipsisType | None = ...,
-    expires_at: datetime | EllipsisType | None = ...,
+    apply_at: datetime | float | EllipsisType | None = ...,
+    expires_at: datetime | float | EllipsisType | None = ...,
     **options: Unpack[Options],
 ) -> Answer:
     """Replace a scheduled change, or a running temporary value, in one change.
@@ -371,19 +373,24 @@ def edit_schedule(
     `expires_at=None` makes it permanent. The index of the answer is the new `schedule_id`. It takes
     the options of `cancel_schedule`, and raises as that does.
     """
+    check_options("edit_schedule", options, Options)
+    start = as_datetime(apply_at)
+    end = as_datetime(expires_at)
     return _catch_up_and_write(
-        lambda: plan_edit(schedule_id, values, apply_at=apply_at, expires_at=expires_at), options
+        lambda: plan_edit(index_of(schedule_id), values, apply_at=start, expires_at=end), options
     )
 
 
-def end_now(schedule_id: int, **options: Unpack[Options]) -> Answer:
+def end_now(schedule_id: int | Answer, **options: Unpack[Options]) -> Answer:
     """End a running temporary value: the earlier one returns at once. Like `cancel_schedule`."""
-    return _catch_up_and_write(lambda: plan_end(schedule_id), options)
+    check_options("end_now", options, Options)
+    return _catch_up_and_write(lambda: plan_end(index_of(schedule_id)), options)
 
 
-def keep_for_good(schedule_id: int, **options: Unpack[Options]) -> Answer:
+def keep_for_good(schedule_id: int | Answer, **options: Unpack[Options]) -> Answer:
     """Make a running temporary value permanent. Like `cancel_schedule`."""
-    return _catch_up_and_write(lambda: plan_keep(schedule_id), options)
+    check_options("keep_for_good", options, Options)
+    return _catch_up_and_write(lambda: plan_keep(index_of(schedule_id)), options)
 
 
 def _catch_up_and_write(
