@@ -69,14 +69,39 @@ def _section(entry: Entry) -> str:
     if not entry.heading:
         if not _docstring(found):
             raise UndocumentedError(f"{entry.path} needs a docstring.")
-        # Programs catch an error, and they receive most classes whose members are listed.
-        is_received = entry.members or found.name.endswith("Error")
+        # Programs receive most classes whose members are listed.
         signature = _signature(found, found.name)
-        if signature != found.name and (entry.is_created or not is_received):
+        if _is_error(found):
+            parts.append(_parents(found))
+        elif signature != found.name and (entry.is_created or not entry.members):
             parts.append(f"`{signature}`")
         parts += [_docstring(found), _options(found)]
     parts.append("\n".join(_member(found, name) for name in entry.members))
     return "\n\n".join(filter(None, parts))
+
+
+def _is_error(found: Any) -> bool:
+    return bool(found.is_class and found.name.endswith("Error"))
+
+
+def _parents(error: Any) -> str:
+    """A sentence that names the classes with which a program can catch this error."""
+    public = {entry.path for entry in listed_entries()}
+    parents = []
+    for ancestor in (error, *error.mro()):
+        if ancestor is not error and ancestor.path in public:
+            parents.append(ancestor.name)
+        for base in ancestor.bases:
+            is_foreign = not base.canonical_path.startswith("raft_config.")
+            if is_foreign and base.name != "Exception":
+                parents.append(base.name)
+    if not parents:
+        return ""
+    return "Subclass of " + ", ".join(f"`{name}`" for name in parents) + "."
+
+
+def _is_enum(found: Any) -> bool:
+    return any(str(base).endswith("Enum") for base in found.bases)
 
 
 def _member(owner: Any, name: str) -> str:
@@ -85,7 +110,7 @@ def _member(owner: Any, name: str) -> str:
     # Only type checkers see `context = _context`.
     if found is None or (found.is_attribute and str(found.value) == f"_{name}"):
         found = owner.all_members[f"_{name}"]
-    signature = _signature(found, name)
+    signature = f"{name} = {found.value}" if _is_enum(owner) else _signature(found, name)
     text = " ".join(f"{_docstring(found)} {_options(found)}".split())
     if text:
         return f"- `{signature}`: {text}"

@@ -79,6 +79,8 @@ def test_each_documented_member_exists(site, admin_user):
         "Plan": [next(history.plans())],
         "Note": [history.scheduled()[0].note, approvals.open_requests()[0].note],
         "RolloutStatus": [rollouts.status("LIMIT")],
+        "RolloutState": [rollouts.RolloutState],
+        "RequestStatus": [approvals.RequestStatus],
         "ChangeRequest": [*approvals.open_requests(), approvals.find_request(waiting.value.number)],
         "ChangePlan": [exchange.plan_import({"LIMIT": 5})],
         "Difference": [exchange.plan_import({"LIMIT": 5}).differences()[0]],
@@ -117,9 +119,15 @@ def test_change_in_the_history_has_its_values_and_its_note(site):
         "is_switched_off": False,
         "old_text": '{"type":"int","value":20}',
         "new_text": '{"type":"int","value":30}',
+        "changed_at_datetime": pytest.approx(timezone.now(), abs=timedelta(minutes=10)),
         "changed_at": pytest.approx(before, abs=600),
         "user": "eve",
         "origin": "python",
         "node": config.meta.node_id,
         "comment": "A busy week",
     }
+
+
+@pytest.mark.parametrize("enum", [rollouts.RolloutState, approvals.RequestStatus])
+def test_each_value_of_an_enum_is_listed(enum):
+    assert MEMBERS[enum.__name__] == [member.name for member in enum]

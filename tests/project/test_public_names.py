@@ -74,6 +74,24 @@ def test_context_manager_is_not_shown_as_an_iterator():
     assert "`lunch() -> ContextManager[None]`" in names("raft_config.lunch")
 
 
+def test_error_shows_its_public_parents():
+    def parents(name):
+        return names(f"raft_config.{name}").splitlines()[2]
+
+    assert parents("exceptions.AwaitingApprovalError") == (
+        "Subclass of `ProposalError`, `RaftConfigError`."
+    )
+    assert parents("exceptions.InvalidCommandError") == "Subclass of `RaftConfigError`."
+    assert parents("replicated.ReadOnlyModelError") == (
+        "Subclass of `PermissionDenied`, `RaftConfigError`."
+    )
+    assert parents("exceptions.RaftConfigError").startswith("The base class")
+
+
+def test_member_of_an_enum_shows_its_value():
+    assert "- `OFF = 'switched off'`: " in names("raft_config.rollouts.RolloutState: OFF")
+
+
 def test_page_explains_each_option_that_it_lists():
     lists = "".join(re.findall(r"\(#options-of-a-write\): (.*)", PAGE))
     table = PAGE.partition("## Options of a write")[2].partition("\n## ")[0]
