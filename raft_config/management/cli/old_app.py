@@ -140,9 +140,9 @@ def _uses_of_dir(file: SourceFile) -> Iterator[tuple[int, str]]:
     """Constance's `config` lists only its settings as attributes. Ours also lists its methods."""
     text = _("in raft_config, dir(config) has methods too. Write list(config), or config.all().")
     for node in file.nodes:
-        if isinstance(node, ast.Call) and _CONSTANCE_CONFIG.fullmatch(
-            _object_listed_by(file, node)
-        ):
+        if not isinstance(node, ast.Call):
+            continue
+        if _CONSTANCE_CONFIG.fullmatch(_object_listed_by(file, node)):
             yield node.lineno, text
 
 
