@@ -44,9 +44,10 @@ class StreamGuard:
             f"{engine}.base" not in sys.modules
         ):  # the site may lack the driver of an unused database
             return False
-        # Another backend or a wrapper may select the tenant's schema, which ours would lack.
+        # Another backend, other settings or a wrapper may select a tenant, which ours would lack.
         connection = connections[alias]
-        return is_stock(type(connection)) and not connection.execute_wrappers
+        is_as_configured = connection.settings_dict is connections.settings[alias]
+        return is_stock(type(connection)) and is_as_configured and not connection.execute_wrappers
 
     def call(self, lookup: Callable[[], Result]) -> Result:
         """Call the lookup, and note which of this thread's connections it opens."""

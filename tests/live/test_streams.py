@@ -139,11 +139,15 @@ def use_another_backend():
     connections["default"] = type("Tenants", (type(stock),), {})(stock.settings_dict)
 
 
+def replace_settings():
+    connection.settings_dict = dict(connection.settings_dict)
+
+
 def wrap_queries():
     connection.execute_wrappers.append(lambda execute, *query: execute(*query))
 
 
-@pytest.mark.parametrize("prepare", [use_another_backend, wrap_queries])
+@pytest.mark.parametrize("prepare", [use_another_backend, replace_settings, wrap_queries])
 def test_connection_that_may_select_a_tenant_is_used_for_an_event_stream(listen, caplog, prepare):
     assert listen(ticker, EVENTS, prepare) == ("True", True)
     assert WARNING in caplog.text
