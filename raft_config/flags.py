@@ -110,7 +110,8 @@ def add_to_flag(
         add_to_flag("NEW_CHECKOUT", "customer", *ids)
 
     For occasional scripts: pass all values in one call. `user=` is the author. A new rule goes
-    before the first share; an earlier rule that turns the flag off still wins, which is logged.
+    before the first share. The values are removed from each list that turns the flag off, such as
+    "customer is 7: off". Any other earlier rule that turns it off still wins, which is logged.
     It raises like `config.set`, and InvalidCommandError during a temporary value, or if a
     scheduled change would undo the edit. A roll-out goes on.
     """
@@ -239,8 +240,9 @@ class _Check:
             raise TypeError(f"{self.redirect_to} is not a URL. For two flags, use two decorators.")
         if self._api_call is None:
             return None if self._has_flag(self.request) else self._refuse(self.request)
-        if _has_rules(self.flag) or self._has_flag(self.request):
-            return self._api_call.check_first_if_needed()
+        has_rules = _has_rules(self.flag)
+        if has_rules or self._has_flag(self.request):
+            return self._api_call.check_first_if_needed(has_rules=has_rules)
         return self._api_call.refuse_everybody()
 
     def during_view(self) -> AbstractContextManager[None]:

@@ -10,6 +10,14 @@ tenant there or in `dispatch`. So the moment of the check depends on the flag an
 In the last case something may respond before `initial()` has run, as a cache does. The flag is then
 checked with a stand-in, before that response is returned.
 
+A view that is checked first is never checked again, so it matters whose flag counts:
+
+1. Django's user, if they are logged in and have the flag.
+2. Otherwise a logged-in user whom DRF finds, as by a token.
+3. Otherwise Django's user. DRF may call them anonymous, which must not get them past a rule.
+
+If anonymous visitors have the flag, the stand-in only authenticates, and does not run `initial()`.
+
 A refusal passes through `dispatch` as a response, like that of a permission. A 404 is then replaced
 by Django's own, because DRF's error page would reveal the view's name, docstring and form.
 
@@ -22,12 +30,13 @@ from __future__ import annotations
 import copy
 import logging
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import AbstractContextManager, contextmanager, suppress
+from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any, Final, NoReturn
 
 from django.core.exceptions import PermissionDenied, RequestDataTooBig
+from django.db import connections, transaction
 from django.http import Http404, HttpRequest, HttpResponseBase, JsonResponse, RawPostDataException
 from rest_framework.exceptions import APIException, AuthenticationFailed, NotAuthenticated, NotFound
 from rest_framework.permissions import SAFE_METHODS
@@ -37,12 +46,18 @@ from rest_framework.utils.encoders import JSONEncoder
 from rest_framework.views import APIView
 
 from ..compat import authenticate
+from ..conf.problem_log import OngoingProblems
 from .api_dispatch import leads_to_initial
 from .api_requests import on_api_request
 
 logger = logging.getLogger("raft_config")
 
 _IS_REFUSED: Final = "_raft_config_is_refused"
+
+_REFUSALS: Final = (APIException, Http404, PermissionDenied)
+"""The errors with which a view turns a client away. Any other error is a bug."""
+
+_logged: Final = OngoingProblems()
 
 
 def refuse_within_api(view: Any, respond: Callable[[], HttpResponseBase]) -> NoReturn:
@@ -89,6 +104,10 @@ def _has_ignored_token(api_request: Any) -> bool:
     return "Authorization" in api_request.headers and not api_request.successful_authenticator
 
 
+def _is_logged_in(user: Any) -> bool:
+    return bool(getattr(user, "is_authenticated", False))
+
+
 @contextmanager
 def _keeping_user_and_body(request: HttpRequest) -> Iterator[None]:
     """Undo what DRF's authentication does to a request that the real view has yet to see."""
@@ -103,6 +122,16 @@ def _keeping_user_and_body(request: HttpRequest) -> Iterator[None]:
         attributes.pop("user", None)
         attributes.pop("auth", None)
         attributes.update(before)
+
+
+@contextmanager
+def _savepoints() -> Iterator[None]:
+    """Keep a query that fails in the block from breaking the transactions of ATOMIC_REQUESTS."""
+    with ExitStack() as stack:
+        for connection in connections.all(initialized_only=True):
+            if connection.in_atomic_block:
+                stack.enter_context(transaction.atomic(connection.alias))
+        yield
 
 
 @dataclass
@@ -133,17 +162,47 @@ class ApiCall:
         closed = replace(self, has_flag=lambda _request: False, nobody_has_flag=True)
         return closed.check_with_stand_in()
 
-    def check_first_if_needed(self) -> HttpResponseBase | None:
+    def check_first_if_needed(self, *, has_rules: bool) -> HttpResponseBase | None:
         """Return the refusal, or None if the view may be called. Raises Http404."""
         if leads_to_initial(self.view_class):
             return None
         self.is_checked = True
-        if self.has_flag(self.request):
+        django_user = getattr(self.request, "user", None)
+        django_user_has_flag = self.has_flag(self.request)
+        if django_user_has_flag and (not has_rules or _is_logged_in(django_user)):
             return None
+
+        def has_flag(api_request: Any) -> bool:
+            # By now, DRF has replaced the user of Django's request with the one that it has found.
+            if not _is_logged_in(getattr(self.request, "user", None)):
+                api_request.user = django_user
+            return self.has_flag(api_request)
+
         # Use copies, so that the real call is checked again if it reaches `initial()` after all.
-        trial = replace(self, instance=copy.copy(self.instance))
+        trial = replace(self, instance=copy.copy(self.instance), has_flag=has_flag)
         with _keeping_user_and_body(self.request):
+            if django_user_has_flag:
+                return trial.check_authenticated_user()
             return trial.check_with_stand_in()
+
+    def check_authenticated_user(self) -> HttpResponseBase | None:
+        """Refuse an anonymous request that has the flag, if DRF finds a user who does not.
+
+        The project's `initial()` does not run: it may activate a tenant, which nothing would
+        deactivate. Raises Http404.
+        """
+        try:
+            with _savepoints():
+                api_request = self._view_ready_for_initial().request
+                user = api_request.user
+        except Exception as error:  # noqa: BLE001 - the view answers bad credentials by itself
+            self._log_failed_authentication(error)
+            return None
+        if not _is_logged_in(user) or self.has_flag(api_request):
+            return None
+        if redirect := self.redirect():
+            return redirect
+        raise Http404
 
     def checking_after_initial(self) -> AbstractContextManager[None]:
         """Within the block, the view checks the flag after its `initial()`, even if that raises."""
@@ -243,9 +302,20 @@ class ApiCall:
     def _log_if_unexpected(self, error: Exception) -> None:
         if self.nobody_has_flag:  # a permission may fail only because `dispatch` has not run
             return
-        if not isinstance(error, APIException | Http404 | PermissionDenied):
+        if not isinstance(error, _REFUSALS):
             logger.error(
                 "%s is behind a flag, and failed while it identified the visitor, who was refused.",
                 self.view_class.__qualname__,
+                exc_info=error,
+            )
+
+    def _log_failed_authentication(self, error: Exception) -> None:
+        view_name = f"{self.view_class.__module__}.{self.view_class.__qualname__}"
+        if not isinstance(error, _REFUSALS) and _logged.begins(view_name, type(error)):
+            logger.error(
+                "%s is behind a flag, and its authentication failed before dispatch(), so the "
+                "visitor got the flag of an anonymous one. If authentication needs a tenant, set "
+                "that in a middleware.",
+                view_name,
                 exc_info=error,
             )

@@ -865,6 +865,101 @@ def test_view_that_is_checked_first_gets_the_user_and_body_that_it_would_without
     assert visit("POST", body="ada", Session="bob").json() == ["bob", "ada"]
 
 
+FOR_ALL_BUT_BOB = Conditional(True, {"user is bob": False})
+
+
+@pytest.mark.parametrize("place", PLACES[:3])
+def test_user_of_a_token_decides_although_anonymous_visitors_have_the_flag(place):
+    serve(place(subclass(Endpoint, Api), unchanged, unchanged))
+    with override_config(BETA=FOR_ALL_BUT_BOB):
+        assert_closed(method="POST", Token="bob")
+        assert visit("POST", body="order", Token="ada").json() == ["AnonymousUser", "order"]
+        assert (visit().status_code, events) == (200, ["view"])
+        assert (visit(Session="ada", Token="bob").status_code, events) == (200, ["view"])
+        assert visit(Session="bob", Token="ada").status_code == 200
+
+
+def test_client_without_a_cookie_gets_the_share_of_its_user_in_every_call():
+    serve(in_urls(subclass(Endpoint, Api), unchanged, unchanged))
+    with override_config(BETA=Conditional(False, {"50 %": True}, salt="c")):
+        assert [config.context(user=user).BETA for user in USERS.values()] == [True, False]
+        assert {visit(Token="ada").status_code for _ in range(20)} == {200}
+        assert {visit(Token="bob").status_code for _ in range(20)} == {404}
+
+
+def test_excluded_user_of_a_token_is_redirected():
+    serve(flag_required("beta", "/else/")(subclass(Endpoint, Api).as_view()))
+    with override_config(BETA=FOR_ALL_BUT_BOB):
+        assert (visit(Token="bob")["Location"], events) == ("/else/", ["token"])
+
+
+@pytest.mark.parametrize("place", PLACES[:3])
+@pytest.mark.parametrize("classes", [[], [ByToken], [SessionAuthentication]])
+def test_excluded_user_of_a_session_is_refused_although_drf_calls_them_anonymous(place, classes):
+    serve(place(subclass(Endpoint, Api, authentication_classes=classes), unchanged, unchanged))
+    without_csrf_token = Client(enforce_csrf_checks=True)
+    with override_config(BETA=FOR_ALL_BUT_BOB):
+        assert without_csrf_token.post("/beta/", headers={"Session": "bob"}).status_code == 404
+        assert_closed(Session="bob", Token="expired")
+
+
+def test_view_that_anonymous_visitors_may_call_is_only_authenticated(caplog):
+    class WithTenant(Endpoint, Api):
+        authentication_classes = (ByBearerToken,)
+
+        def initial(self, request):
+            events.append("initial")
+
+    serve(in_urls(WithTenant, unchanged, unchanged))
+    with override_config(BETA=FOR_ALL_BUT_BOB):
+        assert (visit(Token="ada").status_code, events) == (200, ["token", "view"])
+        assert (visit(Token="bob").status_code, events) == (404, ["token"])
+        assert (visit(Token="expired").status_code, events) == (200, ["token", "view"])
+    assert "ERROR" not in caplog.text
+
+
+def test_view_that_is_checked_first_is_not_authenticated_for_a_flag_without_rules():
+    serve(in_urls(subclass(Endpoint, Api), unchanged, unchanged))
+    with override_config(BETA=True):
+        assert (visit(Token="bob").status_code, events) == (200, ["view"])
+
+
+def test_authentication_that_crashes_before_dispatch_is_logged_once(caplog):
+    class ByTenant(BaseAuthentication):
+        def authenticate(self, request):
+            return USERS[request.headers["Tenant"]], None
+
+    class Shops(Endpoint, Api):
+        authentication_classes = (ByTenant,)
+
+    serve(in_urls(Shops, unchanged, unchanged))
+    with override_config(BETA=FOR_ALL_BUT_BOB):
+        assert [visit().status_code, visit().status_code] == [200, 200]
+    assert caplog.text.count("Shops is behind a flag, and its authentication failed") == 1
+
+
+def test_query_that_fails_in_authentication_leaves_the_transaction_to_the_view(db):
+    class ByBrokenQuery(BaseAuthentication):
+        def authenticate(self, _request):
+            return User.objects.create(username=None), None
+
+    class Counting(Endpoint, Api):
+        authentication_classes = (ByBrokenQuery,)
+
+        def dispatch(self, _request):
+            return HttpResponse(User.objects.count())
+
+    serve(in_urls(Counting, unchanged, unchanged))
+    with override_config(BETA=FOR_ALL_BUT_BOB):
+        assert visit().text == "0"
+
+
+def test_anonymous_visitor_of_a_tenant_from_initial_gets_a_view_that_is_checked_first():
+    serve(in_urls(subclass(Endpoint, OfTenant), unchanged, unchanged))
+    assert visit(Customer="7").status_code == 200
+    assert_closed(Customer="8")
+
+
 def without_wraps(method):
     return lambda view, request: method(view, request)  # noqa: PLW0108 - it hides the method
 
