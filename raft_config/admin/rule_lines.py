@@ -24,6 +24,9 @@ LABELS: Final = {
     "moved": gettext_lazy("Moved"),
 }
 
+MAX_UNSCROLLED: Final = 400
+"""A condition of more characters than this is shown in a box that scrolls."""
+
 
 class RuleLine(NamedTuple):
     """One rule, or the value for everybody else. Nothing is shortened: somebody may approve it."""
@@ -43,6 +46,10 @@ class RuleLine(NamedTuple):
     @property
     def length(self) -> int:
         return sum(len(part.text) for part in self.who + self.value)
+
+    @property
+    def scrolls(self) -> bool:
+        return sum(len(part.text) for part in self.who) > MAX_UNSCROLLED
 
 
 def compare_rules(old: Side, new: Side) -> list[RuleLine]:

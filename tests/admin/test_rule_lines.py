@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import json
+
 import pytest
 
 from raft_config import Conditional, config
 from raft_config.admin.changes import coming_step
+from raft_config.admin.forms.condition_field import ConditionInput
 from raft_config.exceptions import AwaitingApprovalError
 from raft_config.history.change_summary import summarize
 from raft_config.schema import Setting
@@ -104,3 +107,23 @@ def test_each_of_several_equal_shares_is_compared(arms, kinds, summary):
     after = Conditional(10, [("33 %", value) for value in arms])
     assert [line.kind for line in step_to(after, before).rule_lines] == kinds.split()
     assert summary in summarize(*Difference.of_values("LIMIT", before, after))
+
+
+@pytest.mark.parametrize(("count", "is_long"), [(5, False), (6, True)])
+def test_text_of_a_long_list_has_its_count(count, is_long):
+    condition = f"staff and user is one of {', '.join('abcdef'[:count])}"
+    markup = ConditionInput().render("if-0", condition)
+    assert (f"The list has {count} values." in markup) == is_long
+
+
+def test_builder_gets_a_list_of_any_length():
+    names = [f"user{number}" for number in range(5000)]
+    context = ConditionInput().get_context("if-0", f"user is one of {', '.join(names)}", None)
+    clauses = json.loads(context["widget"]["attrs"]["data-raft-clauses"])
+    assert clauses == [["user", "is one of", names]]
+
+
+def test_only_a_long_rule_scrolls_in_the_review():
+    users = ", ".join(f"user{number}" for number in range(100))
+    step = step_to(Conditional(10, {f"user is one of {users}": 1}), before=10)
+    assert [line.scrolls for line in step.rule_lines] == [True, False]

@@ -10,6 +10,9 @@ from typing import Any, Final
 
 from django import forms
 from django.http import QueryDict
+from django.utils.formats import number_format
+from django.utils.html import format_html
+from django.utils.safestring import SafeString
 from django.utils.translation import gettext as _
 
 from ...schema import SchemaError
@@ -22,8 +25,8 @@ from ...schema.text import parse_decimal
 IF: Final = "if-"
 BLANK: Final = "__number__"
 """The row number in the template of a new row; rules.js replaces it with a real one."""
-MAX_OPERANDS: Final = 30
-"""A condition with more operands than this is edited as text, not in the builder."""
+MAX_UNCOUNTED: Final = 5
+"""Below the text of a condition, a list of more values than this gets its count."""
 _ENDS_IN_LIST: Final = re.compile(
     rf"\b(?P<operator>(?:{pattern_of(TEXTS)})( one of)?)(?=\s|$)(?!.*\sand(\s|$))",
     re.IGNORECASE,
@@ -40,6 +43,21 @@ class ConditionInput(forms.Textarea):
         clauses = _clauses_as_json(_with_commas(value or ""))
         own_attrs = {"aria-label": _("For"), "dir": "ltr", "rows": 1, "data-raft-clauses": clauses}
         return super().get_context(name, value, {**(attrs or {}), **own_attrs})
+
+    def render(self, name: str, value: Any, attrs: Any = None, renderer: Any = None) -> SafeString:
+        """Add the length of a long list, because the textarea shows only its first lines."""
+        textarea = super().render(name, value, attrs, renderer)
+        condition = typed_condition(value or "")
+        clauses = condition.clauses if condition else ()
+        count = max((len(clause.operands) for clause in clauses), default=0)
+        if count <= MAX_UNCOUNTED:
+            return textarea
+        hint = _(
+            "The list has %s values. Find one with your browser's search, and type or paste new "
+            "ones at the end of the list."
+        )
+        hint %= number_format(count, force_grouping=True)
+        return format_html('{}<p class="raft-list-hint">{}</p>', textarea, hint)
 
 
 class ConditionField(forms.CharField):
@@ -142,7 +160,7 @@ def _clauses_as_json(text: str) -> str:
     except SchemaError:
         return "null"
     operands = [operand for clause in clauses for operand in clause.operands]
-    fits = len(operands) <= MAX_OPERANDS and all(operand.isprintable() for operand in operands)
-    if fits and (is_from_builder or all(operands)):
+    is_printable = all(operand.isprintable() for operand in operands)
+    if is_printable and (is_from_builder or all(operands)):
         return json.dumps([astuple(clause) for clause in clauses])
     return "null"

@@ -1,4 +1,4 @@
-"""The choices and translated labels for the condition builder; rules.js contains no text."""
+"""The choices and translated labels for the condition builder; its scripts contain no text."""
 
 from __future__ import annotations
 
@@ -54,6 +54,16 @@ def vocabulary(request: HttpRequest) -> dict[str, Any]:
             "removeClause": _("Remove this part"),
             "up": _("Move up"),
             "down": _("Move down"),
+            # For a long list. The script puts a number or a value in place of "#".
+            "add": _("Add to the list"),
+            "findOperand": _("Find a value"),
+            "removeNamed": _("Remove %s") % "#",
+            "inAll": _("(%s in all)") % "#",
+            "added": _("Added: %s.") % "#",
+            "removed": _("Removed: %s.") % "#",
+            "alreadyListed": _("That is in the list already."),
+            "noneFound": _("No value was found."),
+            "firstShown": _("The first %s are shown. Search to find the others.") % "#",
         },
     }
     return {

@@ -10,6 +10,7 @@
   const { attributes, comparisons, operatorGroups, words } = JSON.parse(document.getElementById("raft-vocabulary").textContent);
   const SHARE = "%";
   const GROUP = "group:";
+  const MAX_INPUTS = 5; // more values than this are shown as a RaftLongList
   const { withoutValues, lists, equalities, naming, texts } = operatorGroups;
   // A site that runs alone has no other node to tell apart.
   const offered = attributes.filter((known) => known.name !== "node" || known.choices.length !== 1);
@@ -54,28 +55,46 @@
 
   /* A text input would join the lines of a pasted column with spaces. `replace` gets its cells,
      between the values that the input had. */
-  const onPastedColumn = (operator, replace) => (event) => {
+  const onPastedColumn = (split, replace) => (event) => {
     const cells = event.clipboardData.getData("text").split(/[\r\n\t]+/).map((cell) => cell.trim()).filter(Boolean);
     if (cells.length < 2) return;
     event.preventDefault();
     const { value, selectionStart, selectionEnd } = event.target;
-    const [before, after] = [value.slice(0, selectionStart), value.slice(selectionEnd)].map((text) => valuesIn(text, operator).filter(Boolean));
+    const [before, after] = [value.slice(0, selectionStart), value.slice(selectionEnd)].map((text) => split(text).filter(Boolean));
     replace([...before, ...cells, ...after]);
   };
+
+  const tools = { words, element, button, notify, onPastedColumn };
 
   /* The controls of one clause. A list is never drawn again while it has the focus: it would forget
      the letters that were typed into it. */
   function clauseControls(clause, update) {
-    const rest = element("span", { className: "raft-parts" });
-    const values = element("span", { className: "raft-parts" });
+    const rest = element("div", { className: "raft-parts" });
+    const values = element("div", { className: "raft-parts" });
     const attribute = () => attributes.find((known) => known.name === clause[0]) ?? { operators: Object.keys(comparisons), choices: [] };
     const isGroup = clause[0] === "group" && clause[1] === "is" && clause[2].length === 1 && groups.some(([key]) => key === clause[2][0]);
+    const split = (text) => valuesIn(text, clause[1]);
+    const hasLongList = () => clause[2].flat().length > MAX_INPUTS;
+    // The arrow keys pass through other attributes and comparisons, which must not cost a long list.
+    let setAside;
+
+    function drawLongList(choices, focused) {
+      const onchange = (all) => {
+        clause[2] = all.length ? all : [""]; // the server asks to finish such a condition
+        update();
+      };
+      const list = new RaftLongList(clause[2].filter(Boolean), { tools, choices, split, onchange });
+      if (clause[2].includes("")) list.report(); // drops the inputs that were still empty
+      values.replaceChildren(list.element);
+      if (focused) list.open();
+    }
 
     function drawValues(focused) {
       const operator = clause[1];
       const operands = (clause[2] = clause[2].flat());
       const { choices } = attribute();
       const isChosen = choices.length && equalities.includes(operator);
+      if (hasLongList()) return drawLongList(isChosen ? choices : [], focused);
       const setter = (place, read) => (value) => { operands[place] = read(value); update(); };
       const changeList = (change) => () => { change(); drawValues(true); update(); notify(values); };
       const isSplit = texts.includes(operator);
@@ -84,7 +103,7 @@
           "span", { className: "raft-operand" },
           isChosen
             ? required(select(words.operand, choices, operand, setter(place, String)))
-            : input(words.operand, isSplit && valuesIn(operand, operator).length > 1 ? `"${operand}"` : operand, setter(place, (text) => (isSplit ? valuesIn(text, operator) : text)), isSplit && { onpaste: onPastedColumn(operator, (pasted) => changeList(() => operands.splice(place, 1, ...pasted))()) }),
+            : input(words.operand, isSplit && valuesIn(operand, operator).length > 1 ? `"${operand}"` : operand, setter(place, (text) => (isSplit ? valuesIn(text, operator) : text)), isSplit && { onpaste: onPastedColumn(split, (pasted) => changeList(() => operands.splice(place, 1, ...pasted))()) }),
           ...(operands.length > 1 ? [button("×", words.removeOperand, changeList(() => operands.splice(place, 1)))] : []),
         )),
         ...(lists.includes(operator) ? [button("+", words.addOperand, changeList(() => operands.push("")))] : []),
@@ -102,8 +121,13 @@
     }
 
     function setOperator(chosen) {
+      if (hasLongList()) setAside = [...clause];
       const kept = clause[2].length ? clause[2].flat() : [""];
       clause.splice(1, 2, chosen, withoutValues.includes(chosen) ? [] : kept.slice(0, lists.includes(chosen) ? undefined : 1));
+      if (setAside?.[0] === clause[0] && [...texts, setAside[1]].includes(chosen)) {
+        clause[2] = setAside[2];
+        setAside = undefined;
+      }
       drawValues();
       update();
     }
@@ -118,8 +142,15 @@
 
     function setAttribute(chosen) {
       const [usual] = attributes.find((known) => known.name === chosen)?.operators ?? [""];
-      if (chosen.startsWith(GROUP)) clause.splice(0, 3, "group", "is", [chosen.slice(GROUP.length)]);
-      else clause.splice(0, 3, chosen, usual, usual || chosen === SHARE ? [""] : []);
+      if (hasLongList()) setAside = [...clause];
+      if (setAside?.[0] === chosen) {
+        clause.splice(0, 3, ...setAside);
+        setAside = undefined;
+      } else if (chosen.startsWith(GROUP)) {
+        clause.splice(0, 3, "group", "is", [chosen.slice(GROUP.length)]);
+      } else {
+        clause.splice(0, 3, chosen, usual, usual || chosen === SHARE ? [""] : []);
+      }
       drawRest(chosen);
       update();
     }
