@@ -14,6 +14,7 @@ from ..models import AnsweredRequest, PlanRecord
 from ..schema import present_names
 from ..state_machine import FIRE_PREFIX, Origin, Plan, Record, is_end
 from ..storage.rows import iter_plans
+from . import records
 from .records import Change, database, plan_at, recent, under_present_names
 
 SEARCHED_PLANS: Final = 200
@@ -74,6 +75,16 @@ def find_end_id(change: Record) -> int:
         if is_end(row) and name in row.values:
             return row.schedule_id
     return 0
+
+
+def replaces_temporary_value(change: Record) -> bool:
+    """Whether the value before `change` was set as a temporary one."""
+    name = present_names().get(change.name, change.name)
+    for earlier in records.changes(names=[name], before_index=change.index, limit=SEARCHED_CHANGES):
+        old, new = before_and_after(earlier)
+        if old.is_off == new.is_off:  # switching off and resuming set no value
+            return bool(find_end_id(earlier))
+    return False
 
 
 def temporary_changes() -> list[Plan]:
