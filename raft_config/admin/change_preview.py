@@ -188,6 +188,15 @@ class ChangePreview(EffectsInWords):
         }
         return not isinstance(self.plan, Replacement) and repeated == set(self.plan.names)
 
+    @property
+    def has_doubtful_secret(self) -> bool:
+        """Whether a typed secret looks like a mistake, which would replace a key that works."""
+        return any(
+            consequence.kind is ConsequenceKind.DOUBTFUL_SECRET
+            for consequence in self.consequences
+            if consequence.name not in self.plan.reset
+        )
+
     def steps(self) -> list[Step]:
         steps = (
             coming_step(name, self.replaced[name], self.texts[name]) for name in self.plan.names

@@ -17,7 +17,7 @@ from .. import permissions
 from ..approvals import requests
 from ..history import records
 from ..history.change_summary import summarize
-from ..history.comments import comment_in_words
+from ..history.comments import ROLLOUT_ACTIONS, comment_in_words, expected_sentences
 from ..history.comparison import Side, side_of
 from ..history.forecast import forecast
 from ..history.timeline_text import PLAIN
@@ -37,13 +37,24 @@ from ..schema import (
 from ..schema.differences import NEW, OLD, SAME, Part, difference, shortened
 from ..schema.files import StoredFile, file_preview
 from ..schema.formatting import written_text
-from ..state_machine import ROLLOUTS, ChangeRequest, Note, Origin, State, Value, is_internal
-from ..state_machine.state import Plan
+from ..state_machine import (
+    ROLLOUTS,
+    ChangeRequest,
+    Command,
+    Note,
+    Origin,
+    State,
+    Value,
+    is_internal,
+)
+from ..state_machine.state import Plan, Scheduled
+from ..state_machine.switching import changed_text, kept_text
 from ..writing.admitting.gate import WITHOUT_APPROVAL
 from ..writing.planning.undo import can_undo_schedule_change, is_too_late_to_undo
 from .differences import HtmlStyle
 from .rule_lines import RuleLine, compare_rules
-from .times import in_words, moment, with_zone
+from .switched_off import is_missed
+from .times import in_words, moment, with_weekday, with_zone
 from .wording import MAX_NAMED
 
 ORIGINS: Final[Mapping[str, Any]] = {
@@ -122,6 +133,11 @@ class Step:
     @property
     def is_off(self) -> bool:
         return self._states[1].is_off
+
+    @property
+    def is_missed(self) -> bool:
+        """Whether a switch-off keeps visitors from getting the new value."""
+        return is_missed(self._states[1])
 
     @cached_property
     def rule_lines(self) -> list[RuleLine]:
@@ -278,16 +294,21 @@ class ChangeRow:
         return self.ends_at is not None and self.ends_at.timestamp() <= get_node().clock()
 
     @property
+    def is_missed(self) -> bool:
+        """Whether visitors get none of its values, because the settings are switched off."""
+        return all(step.is_missed for step in self.steps)
+
+    @property
     def can_cancel(self) -> bool:
         return self.is_pending and self.may_change
 
     @property
     def starts(self) -> str:
-        return in_words(self.starts_at)
+        return with_weekday(self.starts_at)
 
     @property
     def ends(self) -> str:
-        return in_words(self.ends_at)
+        return with_weekday(self.ends_at)
 
 
 @dataclass(frozen=True, slots=True)
@@ -315,10 +336,11 @@ def request_rows(
         if note.origin == Origin.EXPIRY:
             # The request ran out of time. EXPIRY would be shown as the end of a temporary value.
             note = replace(note, origin=Origin.SCHEDULE)
+        expected = () if request.answer else sentences_of_request(request)
         yield RequestRow(
             kind="request",
             index=index,
-            author=author_of(note),
+            author=author_of(note, expected=expected),
             steps=[
                 step_of(name, None, request.texts[name]) for name in names if name in request.texts
             ],
@@ -345,7 +367,7 @@ def applied_rows(
         yield ChangeRow(
             kind="made",
             index=index,
-            author=author_of(changes[0].note, changes[0].name),
+            author=author_of_change(changes[0]),
             steps=[replace(step, is_expiry=is_end) for step in steps],
             may_change=may_change,
             more=len(changes[MAX_STEPS:]),
@@ -375,7 +397,7 @@ def scheduling_rows(plans: Iterable[Plan], user: Any) -> Iterator[ChangeRow]:
         yield ChangeRow(
             kind="cancelled" if plan.is_cancelled else "planned",
             index=plan.index,
-            author=author_of(plan.note),
+            author=author_of(plan.note, expected=_sentences_for(plan.values)),
             steps=[step_of(name, None, plan.values[name]) for name in names],
             may_change=permissions.may_change_all(user, pending.get(plan.index, ())),
             starts_at=moment(plan.apply_at),
@@ -415,7 +437,7 @@ def scheduled_rows(stored: Mapping[str, Value], user: Any) -> list[ChangeRow]:
             is_in_force = any(state.index_of(name) == row.schedule_id for name in names)
             kind = "running" if is_in_force else "interrupted"
             start, end = None, moment(row.apply_at)
-            texts = {name: (row.values[name], state.temporary_text(row, name)) for name in names}
+            texts = {name: _texts_of_running(state, row, name) for name in names}
         else:
             kind = "planned"
             start, end = moment(row.apply_at), moment(row.expires_at)
@@ -424,7 +446,7 @@ def scheduled_rows(stored: Mapping[str, Value], user: Any) -> list[ChangeRow]:
             ChangeRow(
                 kind=kind,
                 index=row.schedule_id,
-                author=author_of(row.note),
+                author=author_of(row.note, expected=_sentences_for(row.values)),
                 steps=steps,
                 may_change=permissions.may_change_all(user, row.values),
                 starts_at=start,
@@ -434,6 +456,14 @@ def scheduled_rows(stored: Mapping[str, Value], user: Any) -> list[ChangeRow]:
             )
         )
     return sorted(rows, key=lambda row: row.kind == "planned")
+
+
+def _texts_of_running(state: State, end: Scheduled, name: str) -> tuple[str | None, str | None]:
+    """The value that returns at `end`, and the temporary one; both with any switch-off."""
+    stored = state.text_of(name)
+    returning = changed_text(stored, kept_text(end.values[name]), is_direct=False)
+    temporary = changed_text(stored, kept_text(state.temporary_text(end, name)), is_direct=False)
+    return returning, temporary
 
 
 def stored_values() -> dict[str, Value]:
@@ -447,9 +477,25 @@ def stored_values() -> dict[str, Value]:
     return stored | renamed
 
 
-def author_of(note: Note, changed_name: str = "") -> Author:
-    comment = comment_in_words(note, changed_name)
+def author_of(note: Note, changed_name: str = "", expected: Sequence[str] = ()) -> Author:
+    """`expected` are the sentences that the app may have put before the comment."""
+    comment = comment_in_words(note, changed_name, expected)
     return Author(note.user, moment(note.changed_at), note.origin, note.node, comment)
+
+
+def author_of_change(change: records.Change) -> Author:
+    return author_of(change.note, change.name, expected_sentences(change))
+
+
+def sentences_of_request(request: ChangeRequest) -> Sequence[str]:
+    """The sentences that the app may have put before the reason of a request."""
+    command = request.command
+    return _sentences_for(command.values) if isinstance(command, Command) else ()
+
+
+def _sentences_for(names: Collection[str]) -> Sequence[str]:
+    """The sentences that belong to an entry which sets these names, internal ones included."""
+    return ROLLOUT_ACTIONS if ROLLOUTS in names else ()
 
 
 def short_labels(names: Iterable[str]) -> str:

@@ -12,19 +12,26 @@ from django.utils.translation import gettext as _
 from django.utils.translation import ngettext
 
 from ..history.forecast import Span, Timeline
+from ..live.setting_state import SettingState
 from ..schema import label_of
 from ..writing.forecasting.consequences import Consequence, ConsequenceKind
 from .times import period_in_words
 from .wording import BRIEF, MAX_NAMED
 
 
+def is_missed(state: SettingState) -> bool:
+    """Whether the switch-off keeps visitors from getting this value.
+
+    Except for a flag, the value that was switched off stays in force, without its conditions.
+    """
+    is_flag = state.setting is not None and state.setting.is_flag
+    stays_in_force = not is_flag and state.value_text == state.meanwhile_text
+    return state.is_off and not stays_in_force and state.given != state.in_force
+
+
 def missed_changes(timeline: Timeline) -> list[Span]:
     """The scheduled changes whose value visitors will not get, unless the setting is resumed."""
-    return [
-        span
-        for span in timeline.plans
-        if span.start and span.state.is_off and span.state.given != span.state.in_force
-    ]
+    return [span for span in timeline.plans if span.start and is_missed(span.state)]
 
 
 def missed_in_words(missed: Sequence[Span]) -> str:

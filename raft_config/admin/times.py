@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from datetime import datetime
 
+from django.utils.dates import WEEKDAYS
 from django.utils.timezone import get_current_timezone, get_current_timezone_name
 from django.utils.translation import gettext as _
 
 from .._time import datetime_at
 from ..schema.text import clock
+from ..schema.wording import isolated
 
 
 def moment(at: float | None) -> datetime | None:
@@ -27,11 +29,24 @@ def in_words(at: datetime | None) -> str:
     if at is None:
         return ""
     time_of_day = _time_of_day(at)
+    if day_name := _day_name(at):
+        return day_name % time_of_day
+    return f"{at.date()} {time_of_day}"
+
+
+def with_weekday(at: datetime | None) -> str:
+    """Like `in_words`, for a scheduled time: "Thursday 2030-01-31 08:00"."""
+    if at is None or _day_name(at):
+        return in_words(at)
+    weekday = isolated(str(WEEKDAYS[at.weekday()]))
+    return f"{weekday}\N{NO-BREAK SPACE}{in_words(at)}"
+
+
+def _day_name(at: datetime) -> str:
+    """The text for yesterday, today or tomorrow, with a placeholder for the time; else ""."""
     days = (at.date() - datetime.now(at.tzinfo).date()).days
     names = {-1: _("yesterday %s"), 0: _("today %s"), 1: _("tomorrow %s")}
-    if days in names:
-        return names[days] % time_of_day
-    return f"{at.date()} {time_of_day}"
+    return names.get(days, "")
 
 
 def _time_of_day(at: datetime) -> str:
@@ -43,10 +58,10 @@ def period_in_words(start: float | None, end: float | None) -> dict[str, str]:
     starts_at = moment(start)
     ends_at = moment(end)
     if starts_at and ends_at and starts_at.date() == ends_at.date():
-        return {"start": in_words(starts_at), "end": _time_of_day(ends_at)}
-    return {"start": in_words(starts_at), "end": in_words(ends_at)}
+        return {"start": with_weekday(starts_at), "end": _time_of_day(ends_at)}
+    return {"start": with_weekday(starts_at), "end": with_weekday(ends_at)}
 
 
 def with_zone(at: float | None) -> str:
-    """Like `in_words`, with the time zone, because the author may be in a different zone."""
-    return f"{in_words(moment(at))} ({get_current_timezone_name()})"
+    """Like `with_weekday`, with the time zone, because the author may be in a different zone."""
+    return f"{with_weekday(moment(at))} ({get_current_timezone_name()})"

@@ -7,10 +7,14 @@ from typing import Final
 from ..history.timeline_text import Wording
 from ..schema import label_of
 from ..schema.formatting import MAX_BRIEF
-from .times import in_words, moment
+from .times import moment, with_weekday
 
 WORDING: Final = Wording(
-    time=lambda at: in_words(moment(at)), name=label_of, isolates=True, quotes_flags=True
+    time=lambda at: with_weekday(moment(at)),
+    name=label_of,
+    isolates=True,
+    quotes_flags=True,
+    advises_switch_off=False,
 )
 BRIEF: Final = WORDING._replace(length=MAX_BRIEF, lists_conditions=False)
 

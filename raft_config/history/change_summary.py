@@ -166,6 +166,18 @@ class _Summarizer:
             yield _Clause(_("%(value)s, as before"), {"value": value})
         if before.is_off and after.is_off:
             yield _Clause(_("still switched off"))
+            yield from self._describe_value_while_off()
+
+    def _describe_value_while_off(self) -> Iterator[_Clause]:
+        """Say what visitors get, which the values before and after the change do not tell."""
+        setting = self.after.setting
+        if setting is None or setting.is_flag:
+            return
+        old = self._side(self.before.meanwhile_text).base
+        new = self._side(self.after.meanwhile_text).base
+        is_kept = old.key == new.key
+        template = _("visitors keep %(value)s") if is_kept else _("visitors get %(value)s")
+        yield _Clause(template, {"value": self.style.value(new.text)})
 
     def _side(self, text: str | None) -> Side:
         return side_of(self.after.name, text, self.style.write)

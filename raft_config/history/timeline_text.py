@@ -42,6 +42,8 @@ class Wording(NamedTuple):
     """Whether right-to-left text is marked for a browser. A terminal would show the marks."""
     quotes_flags: bool = False
     """Whether a flag's value is quoted in a sentence, where “on” would read as a preposition."""
+    advises_switch_off: bool = True
+    """False for editors: they see the conditions that they keep, and may well want them."""
 
     def value(self, setting: Setting[Any], value: object) -> str:
         text = brief(setting, value, self.length)

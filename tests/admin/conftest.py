@@ -111,7 +111,8 @@ def moment(**later):
 
 def text_of(response):
     """The page without markup, in one line."""
-    page = re.sub(r"</(?:span|ins|del)></bdi>(?=[:;,])", "", response.content.decode())
+    page = re.sub(r'<span class="raft-date">(.*?)</span>', r"\1", response.content.decode())
+    page = re.sub(r"</(?:span|ins|del)></bdi>(?=[:;,])", "", page)
     page = re.sub(r"<[^>]*>", " ", page)
     return " ".join(page.split())
 

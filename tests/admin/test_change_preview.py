@@ -150,3 +150,10 @@ def test_times_work_in_a_project_without_time_zones(editor, settings):
     settings.USE_TZ = False
     assert "Then back to 10." in text_of(editor.send(LIMIT, LIMIT="8", expires_at=moment(hours=1)))
     assert "LIMIT default 8" in editor.text(f"{HISTORY}diff/?then={moment(hours=-1)}")
+
+
+def test_edit_of_everybody_else_is_not_answered_with_advice_to_switch_off(editor):
+    config.set("LIMIT", Conditional(10, {"language is de": 20}))
+    page = text_of(editor.send(LIMIT, LIMIT="11"))
+    assert "LIMIT keeps its conditions" in page
+    assert "switch it off" not in page

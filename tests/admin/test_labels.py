@@ -39,3 +39,12 @@ def test_closed_request_names_its_settings(editor, settings):
     (request,) = open_requests()
     page = editor.send(f"{LIST}requests/{request.number}/", _answer="withdrawn")
     assert "Closed lately Orders an hour" in text_of(page)
+
+
+def test_names_for_screen_readers_have_no_space_before_the_colon(editor, settings):
+    declare(settings, OPEN=Setting(default=False, label="New player"))
+    config.set("OPEN", True)
+    config.switch_off("OPEN")
+    page = editor.get(f"{LIST}edit/?name=OPEN").text
+    assert 'aria-label="Resume: New player"' in page
+    assert 'aria-label="Back to the default: New player"' in page

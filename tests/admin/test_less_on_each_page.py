@@ -53,7 +53,7 @@ def test_trying_says_that_nothing_is_saved(editor):
 
 def test_text_with_conditions_shows_its_text_and_leads_to_its_page(editor):
     config.set("NOTE", Conditional("We open at eight on weekdays", {"staff": "Come at seven"}))
-    row = "“We open at eight on weekdays”, and another value for staff Change : NOTE"
+    row = "“We open at eight on weekdays”, and another value for staff Change"
     assert row in editor.text(LIST)
 
 

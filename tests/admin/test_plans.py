@@ -16,7 +16,6 @@ from raft_config.admin.change_preview import ChangePreview
 from raft_config.admin.changes import _is_undoable, scheduled_rows, stored_values
 from raft_config.admin.forms.why_and_when import Period
 from raft_config.admin.offers import offers_for
-from raft_config.admin.times import in_words
 from raft_config.history import records
 from raft_config.node.node import get_node
 from raft_config.proposals import cancel_schedule, edit_schedule
@@ -52,7 +51,7 @@ def served():
 
 
 def offers(response):
-    found = re.findall(r'name="_offer" value="(.*?)">(.*?)<', response.content.decode())
+    found = re.findall(r'name="_offer" value="(.*?)">(.*?)<', markup_of(response))
     return {label: key for key, label in found}
 
 
@@ -471,4 +470,4 @@ def test_history_of_a_setting_shows_the_new_end_of_a_shortened_value(editor):
     index = config.set("LIMIT", 20, expires_at=at(500))
     end = timezone.localtime(at(300))
     editor.send(f"{SCHEDULES}{index}/edit/", expires_at=end.isoformat())
-    assert f"20, as before until {in_words(end)}" in editor.text(LIMIT)
+    assert f"20, as before until {end:%A %Y-%m-%d %H:%M}" in editor.text(LIMIT)

@@ -35,7 +35,7 @@ def test_editor_starts_it_with_the_suggested_steps_and_moves_it_on_to_everybody(
     assert "Roll-out paused: staff" in press(editor, "pause")
     assert "Running. Step 1 of 3" in press(editor, "continue")
     assert "The guard cannot tell yet." in press(editor, "next")
-    assert "Give it to everybody" in press(editor, "next")
+    assert "Finish with 20 for everybody" in press(editor, "next")
     question = editor.send(PAGE, 200, action="next")
     assert "The last roll-out: Finished." in text_of(editor.send_again(question))
     assert (config.LIMIT, rollouts.status("LIMIT").changes[0].note.user) == (20, "admin")
@@ -52,7 +52,9 @@ def test_headline_of_a_rollout_that_an_editor_took_back_says_so(editor):
 def test_review_has_the_dates_and_nothing_starts_before_it(editor):
     review = editor.send(PAGE, 200, value="20", **{"for-0": "1,5", "for-1": "30", "unit-1": "d"})
     day = (timezone.localtime() + timedelta(days=30, minutes=90)).date()
-    assert re.search(f"Staff 90 minutes from today .* 50 % 1 day from {day}", text_of(review))
+    assert re.search(
+        f"Staff 90 minutes from today .* 50 % 1 day from {day:%A} {day}", text_of(review)
+    )
     assert rollouts.status("LIMIT") is None
     assert 'value="1,5"' in markup_of(editor.send_again(review, 200, _edit="Back"))
     for _ in range(2):  # a double click
@@ -242,3 +244,13 @@ def test_dismissal_needs_a_press_by_an_editor_who_has_seen_that_take_back(editor
     editor.post(url, {"_edit": "1"})
     assert "is not dismissed yet" in text_of(editor.post(earlier, {"nonce": "x"}, follow=True))
     assert "Needs attention" in editor.text(LIST)
+
+
+def test_buttons_that_stop_and_finish_it_each_name_their_value(editor, settings):
+    choices = [(3, "three lessons a day"), (5, "five lessons a day")]
+    declared = {"LIMIT": Setting(3, choices=choices)}
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    rollouts.start("LIMIT", 5, [("10 %", "1h")])
+    page = editor.text(LIMIT)
+    assert "Give everybody “three lessons a day”" in page
+    assert "Finish with “five lessons a day” for everybody" in page

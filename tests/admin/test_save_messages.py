@@ -37,7 +37,8 @@ def day(number):
 
 
 def messages_of(response):
-    return [strip_tags(message) for message in get_messages(response.wsgi_request)]
+    texts = map(strip_tags, get_messages(response.wsgi_request))
+    return [text.replace("\N{NO-BREAK SPACE}", " ") for text in texts]
 
 
 @pytest.mark.parametrize(
@@ -56,7 +57,7 @@ def test_message_has_as_much_detail_as_fits_into_thirty_words(editor, typed, cha
     form = changed(editor.form(LIST), LIMIT="30", **typed, **MORNING)
     (message,) = messages_of(editor.post(LIST, form))
     assert message == (
-        f"Scheduled: {changes}. {len(typed) + 1} settings change from 2030-03-28 00:00 "
+        f"Scheduled: {changes}. {len(typed) + 1} settings change from Thursday 2030-03-28 00:00 "
         "until 12:00, and then go back. Cancel"
     )
     assert len(message.split()) <= 30
@@ -72,13 +73,17 @@ def test_switch_off_says_that_it_lasts_and_what_visitors_will_not_get(editor):
     warning, success = messages_of(editor.post(OFF + "BANNER", button_form(editor)))
     assert warning == (
         "Unless BANNER is resumed, visitors will not get what is scheduled: "
-        "“on” from 2030-01-12 00:00 until 2030-01-14 00:00; “on” from 2030-01-19 00:00."
+        "“on” from Saturday 2030-01-12 00:00 until Monday 2030-01-14 00:00; "
+        "“on” from Saturday 2030-01-19 00:00."
     )
     assert success == (
         "Saved: BANNER is switched off for everybody. "
         "The switch-off lasts until somebody presses “Resume”. Undo"
     )
-    row = "BANNER Switched off for everybody · visitors will not get “on” from 2030-01-12"
+    row = (
+        "BANNER Switched off for everybody · visitors do not get the scheduled value “on”; "
+        "visitors will not get “on” from Saturday 2030-01-12"
+    )
     assert f"Needs attention {row}" in editor.text(LIST)
 
 
@@ -110,8 +115,8 @@ def test_temporary_value_with_rules_keeps_the_red_button(editor):
 
 def test_end_is_not_offered_to_an_editor_who_may_change_only_some_of_its_settings(staff):
     config.update({"BANNER": True, "LIMIT": 5}, expires_at=day(8))
-    page = staff("change_group_look").text(LIST)
-    assert "Change : BANNER" in page
+    page = markup_of(staff("change_group_look").get(LIST))
+    assert 'aria-label="Change: BANNER"' in page
     assert "End now" not in page
 
 

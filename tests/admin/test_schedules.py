@@ -184,7 +184,7 @@ def test_cancel_is_offered_only_to_those_who_may_cancel_all_of_it(editor, staff)
 def test_start_of_a_day_is_not_called_midnight(editor):
     day = timezone.localdate() + timedelta(days=3)
     saved = editor.send(LIMIT, LIMIT="30", apply_at=f"{day}T00:00")
-    assert f"In force from {day} 00:00." in text_of(saved)
+    assert f"In force from {day:%A} {day} 00:00." in text_of(saved)
 
 
 @pytest.mark.slow

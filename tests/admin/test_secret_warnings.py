@@ -12,7 +12,7 @@ from raft_config.writing.planning.plan import ChangePlan
 
 from ..api.conftest import Api
 from ..cli.conftest import run
-from .conftest import LIST, text_of
+from .conftest import EDIT, LIST, text_of
 
 SPACE = (
     "The secret given for KEY begins or ends with a space or a line break. "
@@ -50,7 +50,8 @@ def test_space_in_a_rule_of_a_password_gets_a_warning(settings):
 
 
 def test_each_interface_warns_of_a_space_and_stores_it(editor, caplog, monkeypatch):
-    assert BLANK in text_of(editor.send(LIST, KEY=" "))
+    review = editor.send(LIST, 200, KEY=" ")
+    assert BLANK in text_of(editor.send_again(review))
     assert config.KEY == " "
     assert Api(editor.client).put("KEY/", {"value": "api "}).data["warnings"] == {"KEY": [SPACE]}
     assert config.KEY == "api "
@@ -62,6 +63,15 @@ def test_each_interface_warns_of_a_space_and_stores_it(editor, caplog, monkeypat
     assert SPACE in caplog.messages
     assert "hunter2" not in caplog.text
     assert config.KEY == "hunter2 "
+
+
+@pytest.mark.parametrize("page", [LIST, f"{EDIT}?name=KEY"])
+def test_admin_asks_before_spaces_replace_a_key(editor, page):
+    editor.send(page, KEY="open sesame")
+    review = editor.send(page, 200, KEY="   ")
+    assert BLANK in text_of(review)
+    assert 'value="Save as it is"' in review.text
+    assert config.KEY == "open sesame"
 
 
 def test_import_warns_that_it_empties_a_secret(editor, tmp_path):

@@ -24,8 +24,9 @@ def rows(editor, query=""):
 
 def words(cell):
     cell = re.sub(r'<span class="visually-hidden">.*?</span>', "", cell)
+    cell = re.sub(r'<span class="raft-date">(.*?)</span>', r"\1", cell)
     text = " ".join(html.unescape(re.sub("<[^>]*>", " ", cell)).split())
-    return re.sub(rf"(tomorrow|[\d-]{{10}}) {TIME}", "THEN", text)
+    return re.sub(rf"(tomorrow|\w+day [\d-]{{10}}) {TIME}", "THEN", text)
 
 
 @pytest.mark.slow

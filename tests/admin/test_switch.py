@@ -65,7 +65,7 @@ def test_one_click_switches_off_and_resuming_shows_first_who_gets_it(editor):
     config.set("OPEN", HALF)
     text = text_of(editor.post(OFF + "OPEN", button_form(editor), follow=True))
     assert "Saved: OPEN is switched off for everybody." in text
-    assert "Switched off for everybody Resume : OPEN" in text
+    assert "Switched off for everybody Resume" in text
     assert "value-OPEN" not in editor.form(LIST)
     assert config.context(staff=True).OPEN is False
     assert history.latest()["OPEN"].note.origin == "admin"
@@ -101,13 +101,18 @@ def test_editor_hears_before_and_after_saving_that_conditions_remain(editor):
     notice = "OPEN keeps its conditions, so some visitors get another value."
     assert notice in text_of(editor.post(page, {**form, "_effect": "1"}, status=200))
     assert notice in text_of(editor.post(page, {**form, "_preview": "1"}, status=200))
-    assert f'<li class="warning">{notice}' in editor.post(page, form, follow=True).content.decode()
+    assert (
+        f'<li class="warning">{notice}</li>'
+        in editor.post(page, form, follow=True).content.decode()
+    )
 
 
 @pytest.mark.slow
 def test_button_of_what_is_no_flag_says_what_everybody_gets_and_asks_first(editor):
     config.set("LIMIT", Conditional(30, {"staff": 0}))
-    assert f'href="{OFF}LIMIT">Give everybody 30 <' in markup_of(editor.get(LIST))
+    assert f'href="{OFF}LIMIT" aria-label="Give everybody 30: LIMIT">' in markup_of(
+        editor.get(LIST)
+    )
     assert 'value="Give everybody 30"' in markup_of(editor.get(OFF + "LIMIT"))
     assert config.context(staff=True).LIMIT == 0
     text = text_of(editor.send(OFF + "LIMIT"))

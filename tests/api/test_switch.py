@@ -26,7 +26,9 @@ def test_answer_says_who_does_not_get_the_new_value(api):
     assert warning.startswith("MAX_ITEMS keeps its conditions")
     config.switch_off("MAX_ITEMS")
     assert api.delete("MAX_ITEMS/").data["warnings"] == {
-        "MAX_ITEMS": ["MAX_ITEMS stays switched off for everybody until it is resumed."]
+        "MAX_ITEMS": [
+            "MAX_ITEMS stays switched off for everybody until it is resumed. Visitors get 20."
+        ]
     }
 
 

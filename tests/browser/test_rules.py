@@ -114,10 +114,10 @@ def test_feature_goes_to_staff_to_a_tenth_is_stopped_resumed_and_given_to_all(vi
     assert having() == tenth
 
     follow("CHECKOUT")
-    ada.press("Give it to everybody")
+    ada.press("Finish with “on” for everybody")
     assert "The guard cannot tell yet." in ada.text()
     assert (having(), axe(ada, "#content")) == (tenth, [])
-    ada.press("Give it to everybody")
+    ada.press("Finish with “on” for everybody")
     assert (len(having()), config.CHECKOUT) == (len(users), True)
 
 

@@ -58,7 +58,7 @@ def test_editors_and_the_calendar_save_what_is_entered(widgets, visit):
     assert isinstance(config.DAY, dt.date)
 
     with ada.page.expect_event("load"):
-        ada.page.get_by_role("link", name="Change : TERMS").click()
+        ada.page.get_by_role("link", name="Change: TERMS").click()
     ada.page.frame_locator(".tox iframe").locator("body").fill("Be brief")
     ada.press("Save")
     assert config.TERMS == "<p>Be brief</p>"

@@ -112,9 +112,12 @@ def test_switch_is_named_and_what_it_keeps_is_not():
     off = off_text(rules, rules)
     assert summarize("SIZE", rules, off) == "Switched off"
     assert summarize("SIZE", off, rules) == "Resumed"
-    assert summarize("SIZE", off, off_text(more, more)) == "For staff: 1 → 2; still switched off"
+    assert (
+        summarize("SIZE", off, off_text(more, more))
+        == "For staff: 1 → 2; still switched off; visitors keep 20"
+    )
     during_sale = off_text(rules, stored("SIZE", 5))
-    assert summarize("SIZE", during_sale, off) == "5 → 20; still switched off"
+    assert summarize("SIZE", during_sale, off) == "5 → 20; still switched off; visitors get 20"
 
 
 def test_edit_of_a_rule_with_a_long_list_names_what_was_added_and_removed():

@@ -1,17 +1,24 @@
 """What the app has written into a comment is translated, and what a person has written is not."""
 
 import ast
+from dataclasses import replace
+from datetime import timedelta
 from pathlib import Path
 
 import pytest
-from django.utils import translation
+from django.utils import timezone, translation
 
 import raft_config
-from raft_config import Setting, config, proposals
+from raft_config import Setting, config, proposals, rollouts
+from raft_config.exceptions import AwaitingApprovalError
 from raft_config.history import comments
 from raft_config.history.comments import translate_generated
+from raft_config.history.states import current_state
 from raft_config.state_machine import AUDIT_NAME, Note, Record
 from raft_config.storage import archive
+from raft_config.writing.admitting.gate import WITHOUT_APPROVAL
+from raft_config.writing.planning.plan import propose_plan
+from raft_config.writing.planning.schedule_changes import plan_end
 
 GUARD = (
     "Taken back: 1,200 of 2,400 requests failed with the new value, 0 of 9,000 with the old one. "
@@ -92,7 +99,8 @@ def test_each_sentence_is_one_that_the_app_writes():
     files = set(Path(raft_config.__file__).parent.rglob("*.py")) - {Path(comments.__file__)}
     nodes = (node for file in files for node in ast.walk(ast.parse(file.read_bytes())))
     written = {node.value for node in nodes if isinstance(node, ast.Constant)}
-    assert set(comments.SENTENCES) - written == {comments.RESTORED, comments.DETACHED}
+    sentences = {*comments.SENTENCES, comments.RESTORES, comments.APPROVED, comments.ENDED_EARLY}
+    assert sentences - written == {comments.RESTORED, comments.DETACHED}
 
 
 def test_name_that_looks_like_a_figure_stays_as_it_is():
@@ -108,3 +116,70 @@ def test_condition_that_looks_like_a_sentence_stays_as_it_is():
         step = "Step %(number)d of %(count)d: %(condition)s"
         facts = {"number": 1, "count": 2, "condition": "Roll-out finished"}
         assert translate_generated(step % facts) == german(step, facts)
+
+
+def test_history_translates_what_a_button_wrote_in_any_language(history_in_german):
+    steps = [("staff", "1h"), ("10 %", "1h"), ("50 %", "1h")]
+    rollouts.start("FEE", 6, steps, guard=False)
+    with translation.override("ja"):
+        rollouts.next_step("FEE")
+    rollouts.next_step("FEE", comment="Looks fine.")
+    with translation.override("fr"):
+        rollouts.pause("FEE")
+
+    page = history_in_german()
+    assert "Schritt 2 von 3: 10 %." in page
+    assert "Schritt 3 von 3: 50 %. Looks fine." in page
+    with translation.override("de"):
+        assert german("Roll-out paused.") in page
+        assert f"dann alle. {german('It has no guard.')}" in page
+
+
+def test_comment_of_a_rule_edit_during_a_rollout_is_shown_as_typed(history_in_german):
+    rollouts.start("FEE", 6, [("10 %", "1h")])
+    started = current_state("FEE")
+    edited = replace(started.rollout, before=started.text).added_to(started.text)
+    record = Record(9, "FEE", started.text, edited, Note(1.0))
+    assert comments.expected_sentences(record) == ()
+
+
+def test_history_translates_an_early_end(history_in_german):
+    index = config.set("FEE", 6, expires_at=timezone.now() + timedelta(days=1))
+    propose_plan(lambda: plan_end(index), {"comment": "Sold out"})
+    config.set("FEE", 7, comment="Ended early. Typed")
+
+    page = history_in_german()
+    assert "Vorzeitig beendet. Sold out" in page
+    assert "Ended early. Typed" in page
+
+
+def test_request_for_a_step_is_translated(history_in_german, settings, admin_user):
+    rollouts.start("FEE", 6, [("10 %", "1h")])
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"FEE": Setting(5, approval=True)}}
+    with pytest.raises(AwaitingApprovalError):
+        rollouts.next_step("FEE", user=admin_user, comment="Looks fine.")
+
+    assert "Rollout abgeschlossen. Looks fine." in history_in_german()
+
+
+@pytest.mark.parametrize(
+    ("stored", "shown"),
+    [
+        (
+            "Genehmigt von bob (Antrag 3): Rollout abgeschlossen. Gut",
+            "Approved by bob (request 3): Roll-out finished. Gut",
+        ),
+        (
+            "Macht die Änderung vom 2030-01-31 08:00 CET rückgängig.",
+            "Undoes the change of 2030-01-31 08:00 CET.",
+        ),
+        ("Macht die Änderung vom Chef rückgängig.", "Macht die Änderung vom Chef rückgängig."),
+        (
+            f"{WITHOUT_APPROVAL}Eilig; Rollout abgeschlossen.",
+            f"{WITHOUT_APPROVAL}Eilig; Roll-out finished.",
+        ),
+    ],
+)
+def test_sentences_of_an_approval_an_undo_and_an_emergency_are_translated(stored, shown):
+    note = Note(1.0, origin="admin", comment=stored)
+    assert comments.comment_in_words(note, expected=comments.ROLLOUT_ACTIONS) == shown

@@ -181,7 +181,8 @@ class Editor(SavingView):
         interpretations = interpretation_offers(preview, self.stored, self.request.user)
         offers = interpretations or offers_for(preview)
         chosen = chosen_key(self.request.POST)
-        is_reviewed = self._is_reviewed(preview, has_question=bool(offers or preview.clashes))
+        has_question = bool(offers or preview.clashes or preview.has_doubtful_secret)
+        is_reviewed = self._is_reviewed(preview, has_question=has_question)
         if is_reviewed and not chosen and not interpretations:
             return self.save(lambda: preview.plan, preview.plan.names, request_id)
         offer = next((offer for offer in offers if offer.key == chosen), None)
@@ -367,6 +368,7 @@ class Editor(SavingView):
             consequences=without_replaced(preview.consequences),
             offers=offers,
             interpretations=interpretations,
+            has_doubtful_secret=preview.has_doubtful_secret,
             lacks_upgrade=preview.clashes and not get_node().all_speak(NEST_VERSION),
             typed=self._carried(but=["comment"] if review else []),
             review=review,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Sequence
 from functools import partial
 from typing import Final
@@ -19,8 +20,9 @@ from ...writing.admitting.authors import is_author
 from ...writing.answering.outcomes import Outcome
 from ...writing.building.command_builder import Author
 from ...writing.forecasting.consequences import ConsequenceKind
+from ...writing.forecasting.differences import Difference
 from ..base import PageAdmin
-from ..changes import author_of, coming_step, request_rows
+from ..changes import author_of, coming_step, request_rows, sentences_of_request
 from ..problems import PageProblem, not_found
 from ..saving import SavingView
 from ..times import with_zone
@@ -103,19 +105,18 @@ class RequestPage(SavingView):
         differences, consequences = requests.effects_of_request(change_request, user, wording)
         cancels = isinstance(change_request.command, CancelSchedule)
         has_period = any(effect.kind is ConsequenceKind.PERIOD for effect in consequences)
-        after_heading = ""
-        if cancels and any(old != new for _name, old, new in differences):
-            after_heading = _("Scheduled, to be cancelled")
+        before_heading, after_heading = _column_headings(change_request, differences)
         return self.render(
             "request",
             _("Request %d") % change_request.number,
             problem,
             row=row,
-            author=author_of(change_request.note),
+            author=author_of(change_request.note, expected=sentences_of_request(change_request)),
             is_open=is_open,
             steps=[coming_step(*difference) for difference in differences],
             consequences=[] if outdated else consequences,
             is_at_once=not (cancels or has_period),
+            before=before_heading,
             after=after_heading,
             is_partial=self.names != change_request.names,
             deadline=with_zone(change_request.deadline),
@@ -123,3 +124,18 @@ class RequestPage(SavingView):
             is_own=is_author(user, change_request),
             may_approve=requests.may_approve(user, change_request),
         )
+
+
+def _column_headings(request: ChangeRequest, differences: Sequence[Difference]) -> tuple[str, str]:
+    """The headings of the old and the new values.
+
+    For a change that starts later, the old value is the one at that time. Another scheduled change
+    may set it first, so it is not called "Now".
+    """
+    command = request.command
+    if isinstance(command, CancelSchedule):
+        if any(old != new for _name, old, new in differences):
+            return _("Before it starts"), _("Scheduled, to be cancelled")
+    elif command.apply_at and command.apply_at > time.time():
+        return _("Without this request"), _("From %s") % WORDING.time(command.apply_at)
+    return _("Now"), _("After")

@@ -11,7 +11,7 @@ from typing import Any, Literal, NamedTuple
 from django.utils.formats import number_format
 from django.utils.translation import gettext as _
 
-from ...history.comments import comment_in_words, translate_generated
+from ...history.comments import comment_in_words, expected_sentences, translate_generated
 from ...live.rollout import Step
 from ...live.setting_state import SettingState, before_and_after, is_rule_edit
 from ...rollouts.guard import GuardOutcome
@@ -24,7 +24,7 @@ from ...storage.tallies import Point
 from ...writing.forecasting.rule_warnings import who_keeps_new_value
 from ..changes import author_of
 from ..forms.rollouts import ActionForm, StartForm
-from ..times import in_words, moment
+from ..times import in_words, moment, with_weekday
 from .details import SettingDetails
 from .summary import Summary, Tone
 
@@ -83,10 +83,10 @@ def timeline_steps(steps: Sequence[Step], start: float | None) -> list[TimelineS
     for step in steps:
         who = phrase(parse_condition(step.condition))
         duration = duration_in_words(timedelta(seconds=step.seconds))
-        timeline.append(TimelineStep(who, duration, in_words(moment(start))))
+        timeline.append(TimelineStep(who, duration, with_weekday(moment(start))))
         if start:
             start += step.seconds
-    return [*timeline, TimelineStep(_("Everybody"), "", in_words(moment(start)))]
+    return [*timeline, TimelineStep(_("Everybody"), "", with_weekday(moment(start)))]
 
 
 def _timeline(rollout_status: RolloutStatus) -> list[TimelineStep]:
@@ -153,7 +153,7 @@ def _event(change: Record) -> str:
     before, after = before_and_after(change)
     if change.origin == Origin.EXPIRY and not after.rollout:  # it has the last step's comment
         return _("Ended at its scheduled time.")
-    comment = comment_in_words(change.note)
+    comment = comment_in_words(change.note, expected=expected_sentences(change))
     if is_rule_edit(before, after):
         sentence = _("The other rules were edited.")
         return f"{sentence} {comment}"

@@ -57,6 +57,14 @@ class Row:
             attributes["rows"] = "1"
         return self.value.as_widget(attrs=attributes)
 
+    @property
+    def reset_control(self) -> str:
+        """The checkbox's HTML. A page has many of them, so `aria-label` names the setting."""
+        if self.reset is None:
+            return ""
+        label = f"{self.reset.label}: {self.details.label}"
+        return self.reset.as_widget(attrs={"aria-label": label})
+
     @cached_property
     def summary(self) -> Summary:
         return Summary(self.details)

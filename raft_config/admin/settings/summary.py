@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from functools import cached_property
-from typing import Any, Final, Literal, NamedTuple
+from typing import Any, Literal, NamedTuple
 
 from django.utils.text import capfirst
 from django.utils.translation import gettext as _
@@ -16,13 +16,12 @@ from ...node.node import get_node
 from ...rollouts.progress import RolloutStatus
 from ...schema import Conditional, Setting, brief, display
 from ...schema.conditions.summary import audiences
-from ...state_machine import CancelSchedule, ChangeRequest, Note
+from ...state_machine import CancelSchedule, ChangeRequest, Note, Origin
 from ...writing.planning.schedule_changes import typed_reason
-from ..switched_off import missed_changes, missed_in_words
+from ..changes import author_of, sentences_of_request
+from ..switched_off import is_missed, missed_changes, missed_in_words
 from ..wording import BRIEF
 from .details import SettingDetails
-
-MAX_ON_BUTTON: Final = 12
 
 Tone = Literal["plain", "some", "moving", "waiting", "stopped"]
 """The colour of the status marker. The text beside it conveys the same without colour."""
@@ -79,14 +78,27 @@ class Summary:
     def needs_attention(self) -> bool:
         details = self.details
         is_stuck = details.rollout and details.rollout.waiting_for
-        has_problem = details.problem or details.missing or self._missed_changes
+        has_problem = details.problem or details.missing or self._missed_in_words
         return bool(details.to_answer or has_problem or is_stuck or self._is_by_guard)
 
     @cached_property
-    def _missed_changes(self) -> list[Span]:
-        if not (self.details.is_off and self.details.state.planned):
-            return []
-        return missed_changes(self.timeline)
+    def _missed_in_words(self) -> str:
+        """What visitors miss because the setting is switched off, now and later; or ""."""
+        state = self.details.state
+        if not self.details.is_off:
+            return ""
+        parts = []
+        if self._has_scheduled_value and is_missed(state):
+            parts.append(_("visitors do not get the scheduled value %s") % BRIEF.quoted(state))
+        if state.planned and (missed := missed_changes(self.timeline)):
+            parts.append(_("visitors will not get %s") % missed_in_words(missed))
+        return "; ".join(parts)
+
+    @property
+    def _has_scheduled_value(self) -> bool:
+        """Whether the value is temporary, or a scheduled change has set it for good."""
+        last = self.details.last
+        return bool(self.details.state.end or (last and last.origin == Origin.SCHEDULE))
 
     @property
     def _is_by_guard(self) -> bool:
@@ -149,8 +161,8 @@ class Summary:
         state = self.details.state
         if state.requests:
             return self._request(state.requests[0]).text
-        if self._missed_changes:
-            return _("visitors will not get %s") % missed_in_words(self._missed_changes)
+        if self._missed_in_words:
+            return self._missed_in_words
         if not self.has_facts:
             return self.aside
         no_effect = _("its scheduled changes have no effect on visitors")
@@ -213,7 +225,7 @@ class Summary:
                 text = _("%(user)s requests %(value)s")
                 params["value"] = BRIEF.quoted(wanted)
         label = _("Approve or decline") if request in details.to_answer else _("See the request")
-        comment = request.note.comment
+        comment = author_of(request.note, expected=sentences_of_request(request)).comment
         return Fact(text % params, RowButton("request", label, request.number), comment)
 
     def _schedule_fact(self, span: Span) -> Fact:
@@ -236,7 +248,7 @@ class Summary:
         else:
             text = _("%(value)s from %(start)s")
         warning = gaps_in_words(span, self.timeline.gaps(span), BRIEF)
-        if not warning and span.start and span.state.is_off:
+        if not warning and (is_missed(span.state) or (span.start and span.state.is_off)):
             warning = _("Visitors get it only once the setting is resumed.")
         note = self._notes[span.schedule_id]
         return Fact(
@@ -260,6 +272,12 @@ class Summary:
         if details.setting.is_flag:
             return RowButton("switch-off", _("Switch off"))
         return RowButton("give", switch_off_label(details.setting, details.state))
+
+    @property
+    def rolled_out_value(self) -> str:
+        """The value that the roll-out ends with, for the button that finishes it."""
+        status = self.details.rollout
+        return BRIEF.quoted(state_in(status.name, status.rollout.value)) if status else ""
 
     @property
     def end_now(self) -> RowButton | None:
@@ -293,8 +311,6 @@ class Summary:
 
 def switch_off_label(setting: Setting[Any], state: SettingState) -> str:
     """The label of the switch-off button for a setting that is not a flag."""
-    if state.value in ("", None) or len(display(setting, state.value)) > MAX_ON_BUTTON:
-        return _("Give everybody the same")
     return _("Give everybody %s") % brief(setting, state.value)
 
 

@@ -144,6 +144,13 @@ async function fetchText(type, url, options) {
   }
 }
 
+/* Like the filter whole_dates: the parts of a text, with each date in an element that does not wrap. */
+function withWholeDates(text) {
+  const parts = text.split(/(\d{4}-\d\d-\d\d(?: \d\d:\d\d)?)/);
+  const asDate = (part) => Object.assign(document.createElement("span"), { className: "raft-date", textContent: part });
+  return parts.map((part, place) => (place % 2 ? asDate(part) : part)).filter(Boolean);
+}
+
 function previewEffect(sentence) {
   const form = sentence.closest("form");
   whileTyping(form, () => {
@@ -155,7 +162,7 @@ function previewEffect(sentence) {
     const plain = form.enctype === "multipart/form-data" ? body : new URLSearchParams(body);
     return excess(form) ? "" : fetchText("text/plain", location.href, { method: "POST", body: plain });
   }, (text) => {
-    sentence.textContent = text;
+    sentence.replaceChildren(...withWholeDates(text));
     const scrolls = sentence.scrollHeight > sentence.clientHeight;
     sentence.tabIndex = scrolls ? 0 : -1; // so that a keyboard can scroll it
   });

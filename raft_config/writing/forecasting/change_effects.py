@@ -327,12 +327,23 @@ class _Change:
             return
         if self.after.is_off:
             text = _("%(name)s stays switched off for everybody until it is resumed.")
-            yield self._consequence(ConsequenceKind.HIDDEN, text)
+            warning = self._consequence(ConsequenceKind.HIDDEN, text)
+            yield replace(warning, text=f"{warning.text} {self._value_while_off}".strip())
         elif keeps_conditions:
             text = _("%(name)s keeps its conditions, so some visitors get another value.")
-            if self.after.value is not True:
+            if self.wording.advises_switch_off and self.after.value is not True:
                 text += " " + _("To stop that, switch it off for everybody.")
             yield self._consequence(ConsequenceKind.CONDITIONS_KEPT, text)
+
+    @property
+    def _value_while_off(self) -> str:
+        """What visitors get: a permanent value that is set at once reaches them, no other does."""
+        setting = self.after.setting
+        if setting is None or setting.is_flag:
+            return ""
+        is_kept = repr(self.before.in_force) == repr(self.after.in_force)
+        text = _("Visitors keep %s.") if is_kept else _("Visitors get %s.")
+        return text % self.wording.value(setting, self.after.in_force)
 
     @property
     def _drops_unreadable_rules(self) -> bool:
