@@ -155,6 +155,11 @@ def flag_required(flag: str, redirect_to: Any = None) -> Callable[[ViewFunction]
     def decorate(view: ViewFunction) -> ViewFunction:
         if isinstance(view, type):
             raise TypeError(f"{view.__name__} is a class: let it inherit from FlagRequiredMixin.")
+        if isinstance(view, tuple | list):
+            raise TypeError(
+                "flag_required takes a view, not include() or a list of URL patterns. Decorate "
+                "each of their views."
+            )
         owner = _bound_instance(view)
 
         def make_check(args: Sequence[Any], kwargs: Mapping[str, Any]) -> _Check:

@@ -15,7 +15,7 @@ from django.http import Http404, HttpResponse
 from django.template import Context, Engine, Template, TemplateSyntaxError
 from django.template.context import make_context
 from django.test import RequestFactory
-from django.urls import path
+from django.urls import include, path
 from django.utils import timezone
 from django.utils.decorators import method_decorator
 from django.utils.functional import SimpleLazyObject
@@ -192,6 +192,9 @@ def test_mistakes_say_what_to_do():
         flag_required(page)
     with pytest.raises(TypeError, match="inherit from FlagRequiredMixin"):
         flag_required("NEW_CHECKOUT")(Page)
+    for patterns in (include([]), []):
+        with pytest.raises(TypeError, match="Decorate each of their views"):
+            flag_required("NEW_CHECKOUT")(patterns)
     with pytest.raises(TypeError, match="List FlagRequiredMixin first"):
         type("Last", (Page, FlagRequiredMixin), {})
     with pytest.raises(ConfigurationError, match=r"Unnamed\.flag_required is missing"):
