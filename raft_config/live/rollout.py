@@ -102,6 +102,13 @@ class Rollout:
     def is_at_last_step(self) -> bool:
         return self.step == len(self.steps) - 1
 
+    def restored(self) -> Rollout:
+        """The roll-out as an undo brings it back: paused, or it would advance to everybody again.
+
+        Clearing its id restarts its counts.
+        """
+        return replace(self, id="", is_paused=True)
+
     def is_finished_by(self, text: str | None) -> bool:
         """Whether this encoded value completes the last step, giving everybody the new value."""
         if text is None or not self.is_at_last_step:

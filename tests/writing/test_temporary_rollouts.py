@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 import pytest
 from django.contrib.auth.models import User
 
@@ -187,6 +189,36 @@ def test_approved_step_keeps_the_end(deploy):
     approvals.approve(waiting.value.number, user=bob)
 
     assert (state()[1], timeline()) == ("Running. Step 2 of 2: 50 %.", UNTIL_ITS_END)
+
+
+def test_end_can_be_moved_while_the_rollout_goes_on():
+    start()
+    rollout = rollouts.status("FEE").rollout
+    proposals.edit_schedule(end_id(), expires_at=at(12))
+    assert rollouts.status("FEE").rollout == rollout
+    finish()
+    assert timeline() == "is 3 until 12h, then 5."
+
+
+def test_end_can_be_moved_after_the_setting_has_become_secret(deploy):
+    start()
+    deploy(FEE=Setting(5, secret=True))
+    proposals.edit_schedule(end_id(), expires_at=at(12))
+    assert (config.FEE, history.timeline("FEE").spans[0].state.rollout_record) == (5, None)
+
+
+@pytest.mark.parametrize(
+    ("change", "expected"),
+    [
+        (proposals.keep_for_good, "running"),
+        (partial(proposals.edit_schedule, expires_at=at(12)), "running"),
+        (partial(proposals.edit_schedule, values={"FEE": 20}), "paused"),
+    ],
+)
+def test_undo_of_a_change_to_the_end_brings_back_the_rollout_and_its_end(change, expected):
+    start()
+    made(plan_undo(change(end_id()).index))
+    assert (state()[0], timeline()) == (expected, UNTIL_ITS_END)
 
 
 def test_edit_of_the_value_says_that_it_ends_the_rollout():

@@ -220,9 +220,7 @@ def _plan_old_values(
         if is_rule_edit(state_in(name, old.value_text), state_in(name, current.value_text)):
             rollouts[name] = old.rollout
         else:
-            # Restore the roll-out paused, or it would advance to everybody again. Clearing its id
-            # restarts its counts.
-            rollouts[name] = replace(old.rollout, id="", is_paused=True)
+            rollouts[name] = old.rollout.restored()
     plan = ChangePlan(
         values,
         reset=tuple(resets),

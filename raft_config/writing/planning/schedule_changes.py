@@ -250,18 +250,27 @@ def plan_from_states(
     values: Mapping[str, Any] | None = None,
     reset: Collection[str] = (),
 ) -> ChangePlan:
-    """A plan with the values of `states`, except for those in `values` and `reset`."""
+    """A plan with the values of `states`, except for those in `values` and `reset`.
+
+    A value that is not edited keeps its roll-out.
+    """
     values = values or {}
     new_values = {name: _edited(states.get(name), value) for name, value in values.items()}
     unedited = states.keys() - values.keys()
     resets = {*reset, *(name for name in unedited if states[name].is_default)}
+    rollouts = {}
     for name in unedited - resets:
-        new_values[name] = _edited(states[name], _kept_value(states[name]))
+        state = states[name]
+        new_values[name] = _edited(state, _kept_value(state))
+        if state.rollout and state.conditional:  # a setting that has become secret has no rules
+            rollouts[name] = state.rollout
     if end:  # a reset cannot be temporary, so set the default as an explicit value
         for name in resets:
             new_values[name] = _edited(state_in(name, None), changeable_setting(name).default)
         resets = set()
-    return ChangePlan(new_values, tuple(sorted(resets)), apply_at=start, expires_at=end)
+    return ChangePlan(
+        new_values, tuple(sorted(resets)), apply_at=start, expires_at=end, rollouts=rollouts
+    )
 
 
 def typed_reason(note: Note) -> str:

@@ -306,7 +306,12 @@ def _plan_values_and_times(row: Scheduled, earlier: StateBeforeEntry) -> ChangeP
         states = {
             name: state_in(name, earlier.state.temporary_text(row, name)) for name in row.values
         }
-        return plan_from_states(states, start=None, end=utc_datetime(row.apply_at))
+        plan = plan_from_states(states, start=None, end=utc_datetime(row.apply_at))
+        rollouts = dict(plan.rollouts)
+        for name, rollout in plan.rollouts.items():
+            if rollout != state_in(name, earlier.present.text_of(name)).rollout:
+                rollouts[name] = rollout.restored()
+        return replace(plan, rollouts=rollouts)
     states = {name: state_in(name, text) for name, text in row.values.items()}
     start = utc_datetime(row.apply_at) if row.apply_at > earlier.now else None
     return plan_from_states(states, start, end=utc_datetime(row.expires_at))
