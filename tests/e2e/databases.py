@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import sqlite3
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from contextlib import closing
+from functools import partial
+from pathlib import Path
 from typing import Any, Protocol
 
 from benchmarks.nodes import MeasuredCluster, wait_for
@@ -13,6 +15,9 @@ from demo_site.cluster import Node
 from ..support import servers
 
 POSTGRES = "tests.e2e.postgres_settings"
+
+ReadRows = Callable[[str, str], list[tuple]]
+"""Runs a query in the database of the node with that id."""
 
 
 class Nodes(Protocol):
@@ -53,7 +58,10 @@ def rows(nodes: Nodes, node_id: str, query: str) -> list[tuple]:
     node = nodes.cluster.node(node_id)
     if (kind := _kind_of(nodes.cluster, node)) != "sqlite":
         return servers.run(kind, _name_of(nodes.cluster, node), query)
-    path = node.folder / "db.sqlite3"
+    return sqlite_rows(node.folder / "db.sqlite3", query)
+
+
+def sqlite_rows(path: Path, query: str) -> list[tuple]:
     with closing(sqlite3.connect(f"file:{path}?mode=ro", uri=True)) as connection:
         return connection.execute(query).fetchall()
 
@@ -71,24 +79,28 @@ STATE = {
 
 
 def check_invariants(nodes: Nodes, node_ids: Iterable[str]) -> None:
+    check_databases(partial(rows, nodes), node_ids)
+
+
+def check_databases(read: ReadRows, node_ids: Iterable[str]) -> None:
     """One leader per term, equal logs where they overlap, equal tables at equal indexes."""
     logs: dict[int, tuple] = {}
     leaders: dict[int, str] = {}
     found = set()
     for node_id in node_ids:
-        ((term, role, applied, commit, last),) = rows(nodes, node_id, NODE)
+        ((term, role, applied, commit, last),) = read(node_id, NODE)
         assert applied <= commit <= last
         if role == "leader":
             assert leaders.setdefault(term, node_id) == node_id
-        for index, *entry in rows(nodes, node_id, f"{LOG} {commit}"):
+        for index, *entry in read(node_id, f"{LOG} {commit}"):
             assert logs.setdefault(index, tuple(entry)) == tuple(entry), f"{node_id} differs"
-        found.add((applied, *(_content(nodes, node_id, *table) for table in STATE.items())))
+        found.add((applied, *(_content(read, node_id, *table) for table in STATE.items())))
     assert len(found) == 1, found
 
 
-def _content(nodes: Nodes, node_id: str, table: str, names: str) -> tuple[tuple, ...]:
+def _content(read: ReadRows, node_id: str, table: str, names: str) -> tuple[tuple, ...]:
     query = f"select {names} from raft_config_{table}"  # noqa: S608 - our names
-    return tuple(sorted(rows(nodes, node_id, query), key=repr))  # databases sort differently
+    return tuple(sorted(read(node_id, query), key=repr))  # databases sort differently
 
 
 def terms(nodes):

@@ -16,6 +16,7 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
+from pathlib import Path
 from typing import Any
 
 import requests
@@ -23,6 +24,7 @@ import requests
 from tests.simulation.linearizability import Operation
 
 from .cluster import USER
+from .sessions import MAX_ROUNDS, direct_session
 from .tickets import COUNTS, Ticket
 
 ATTEMPTS = 5
@@ -69,7 +71,9 @@ class Answer:
 class Clients:
     """All clients of a run, and what they saw together."""
 
-    def __init__(self, urls: Mapping[str, str], names: Sequence[str]) -> None:
+    def __init__(
+        self, urls: Mapping[str, str], names: Sequence[str], *, certificate: Path | None = None
+    ) -> None:
         self.urls = urls
         self.names = names
         self.history: list[Operation] = []
@@ -82,6 +86,7 @@ class Clients:
         self.codes: Counter[str] = Counter()
         """What answers said, by status and code."""
         self.unexpected: list[str] = []
+        self._certificate = certificate
         self._clock = itertools.count()
         self._lock = threading.Lock()
         self._ends = threading.Event()
@@ -101,6 +106,11 @@ class Clients:
             for thread in threads:
                 thread.join(ATTEMPTS * TIMEOUT_SECONDS + 10)
 
+    def session(self) -> requests.Session:
+        session = direct_session(self._certificate)
+        session.auth = USER
+        return session
+
     def succeeded(self) -> int:
         return sum(outcome.result == "ok" for outcome in self.outcomes)
 
@@ -116,23 +126,26 @@ class Clients:
     # -- one operation after the other
 
     def _work(self) -> None:
-        session = requests.Session()
-        session.trust_env = False
-        session.auth = USER
-        while not self._ends.is_set():
-            name = random.choice(self.names)
-            (kind,) = random.choices(
-                ("read", "local", "write", "cas", "reset", "ticket"),
-                weights=(30, 10, 40, 15, 5, 20),
-            )
-            if kind == "local":
-                self._read_locally(session, name)
-            elif kind == "read":
-                self.read(session, name)
-            elif kind == "ticket":
-                self._take_ticket(session, random.choice([*COUNTS]))
-            else:
-                self.change(session, name, kind)
+        with self.session() as session:
+            for _ in range(MAX_ROUNDS):
+                if self._ends.is_set():
+                    return
+                self._operate(session)
+
+    def _operate(self, session: requests.Session) -> None:
+        name = random.choice(self.names)
+        (kind,) = random.choices(
+            ("read", "local", "write", "cas", "reset", "ticket"),
+            weights=(30, 10, 40, 15, 5, 20),
+        )
+        if kind == "local":
+            self._read_locally(session, name)
+        elif kind == "read":
+            self.read(session, name)
+        elif kind == "ticket":
+            self._take_ticket(session, random.choice([*COUNTS]))
+        else:
+            self.change(session, name, kind)
 
     def read(self, session: requests.Session, name: str) -> str | None:
         """Read linearizably through any node; the value."""

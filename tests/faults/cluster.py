@@ -7,10 +7,9 @@ import signal
 import subprocess
 import sys
 import tempfile
-from collections import Counter
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
-from dataclasses import dataclass, fields, replace
+from dataclasses import fields, replace
 from email.utils import parsedate_to_datetime
 from pathlib import Path
 from types import SimpleNamespace
@@ -26,7 +25,8 @@ from demo_site.processes import RAFT, WEB, Child
 from tests.e2e.databases import make_databases, rows
 from tests.e2e.redis_server import Redis
 
-from .links import Links, Pair
+from .links import Links
+from .observed import ObservedCluster
 from .proxied import CONTROL, ProxiedCluster, dying_library
 
 ROOM = 5
@@ -35,18 +35,15 @@ ROOM = 5
 USER = ("admin", "admin")
 
 
-class FaultyCluster:
+class FaultyCluster(ObservedCluster):
     """The nodes at work, the links between them, and their processes."""
 
     def __init__(self, cluster: ProxiedCluster, links: Links) -> None:
+        super().__init__(cluster.secret)
         self.cluster = cluster
         self.links = links
         self.children: dict[str, list[Child]] = {}
-        self.secrets = [cluster.secret]
-        """All that nodes have ever shared: no log may tell one."""
         self.broker: Redis | None = None
-        self.lives: Counter[str] = Counter()
-        """How often a node began again with another database."""
 
     # -- the nodes
 
@@ -168,82 +165,31 @@ class FaultyCluster:
 
     # -- what they say
 
-    def leader(self) -> str | None:
-        """The node that believes to lead the highest term, None if nobody does."""
-        return leader_in(self.states())
+    @property
+    def database(self) -> str:
+        return self.cluster.settings_module.rpartition(".")[2]
 
-    def followers(self) -> list[str]:
-        leader = self.wait_for_leader()
-        return [node_id for node_id in self.node_ids if node_id != leader]
+    def site_url(self, node_id: str) -> str:
+        return self.cluster.node(node_id).site_url
 
-    def wait_for_leader(self) -> str:
-        return wait_for(self.leader)
-
-    def states(self) -> dict[str, State]:
-        """What stands in the databases, without asking a process."""
-        found = {}
-        for node_id in self.node_ids:
-            with suppress(Exception):  # of any driver: it may be down, or without tables
-                found[node_id] = State(*self.rows(node_id, STATE)[0])
-        return found
+    def logs(self, node_id: str) -> list[Path]:
+        return sorted(self.cluster.node(node_id).log_folder.glob("*.log"))
 
     def rows(self, node_id: str, query: str) -> list[tuple]:
-        """What stands in its database."""
         return rows(self, node_id, query)
 
     def clock_of(self, node_id: str) -> float:
         """What its processes hold for the time."""
-        url = f"{self.cluster.node(node_id).site_url}node.json"
+        url = f"{self.site_url(node_id)}node.json"
         date = requests.get(url, timeout=5).headers["Date"]
         return parsedate_to_datetime(date).timestamp()
 
     def answers(self, node_id: str) -> bool:
         """Whether its site does."""
         with suppress(requests.RequestException):
-            url = f"{self.cluster.node(node_id).site_url}node.json"
+            url = f"{self.site_url(node_id)}node.json"
             return requests.get(url, timeout=2).status_code == requests.codes.ok
         return False
-
-    # -- links
-
-    def pairs(self, senders: list[str], receivers: list[str]) -> list[Pair]:
-        return [(one, two) for one in senders for two in receivers if one != two]
-
-    def between(self, some: list[str], others: list[str]) -> list[Pair]:
-        """Both ways."""
-        return [*self.pairs(some, others), *self.pairs(others, some)]
-
-    def all_pairs(self) -> list[Pair]:
-        return self.pairs(self.node_ids, self.node_ids)
-
-
-STATE = (
-    "select current_term, role, coalesce(voted_for, ''), last_applied, commit_index, "
-    "last_log_index from raft_config_node"
-)
-
-
-@dataclass(frozen=True, slots=True)
-class State:
-    """A node, as its database has it."""
-
-    term: int
-    role: str
-    voted_for: str
-    last_applied: int
-    commit_index: int
-    last_log_index: int
-
-
-def leader_in(states: dict[str, State]) -> str | None:
-    """The node that leads the highest term that anybody is in."""
-    term = max((state.term for state in states.values()), default=0)
-    leaders = [
-        node_id
-        for node_id, state in states.items()
-        if state.role == "leader" and state.term == term
-    ]
-    return leaders[0] if len(leaders) == 1 else None
 
 
 @contextmanager

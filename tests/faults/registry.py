@@ -10,6 +10,7 @@ import threading
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass
+from typing import Any
 
 from .cluster import FaultyCluster
 from .links import Pair, Rule
@@ -17,7 +18,8 @@ from .links import Pair, Rule
 Proof = Callable[[], str]
 """What was seen of the fault so far, "" for nothing."""
 
-Held = Callable[[FaultyCluster], AbstractContextManager[Proof]]
+Held = Callable[[Any], AbstractContextManager[Proof]]
+"""Takes the kind of `ObservedCluster` that the fault is written for."""
 
 
 @dataclass(frozen=True, slots=True)

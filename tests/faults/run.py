@@ -5,14 +5,12 @@ from __future__ import annotations
 import time
 from dataclasses import asdict, dataclass, field
 
-import requests
-
 from benchmarks.nodes import wait_for
 
 from . import verdict
 from .catalogue import Fault
 from .clients import Clients
-from .cluster import USER, FaultyCluster
+from .observed import ObservedCluster
 from .registers import REGISTERS
 from .tickets import COUNTS, counted
 from .visitors import SHEET, Visitors, middle
@@ -58,12 +56,12 @@ class Run:
         return asdict(self)
 
 
-def make_run(cluster: FaultyCluster, fault: Fault, *, clients: int = CLIENTS) -> Run:
+def make_run(cluster: ObservedCluster, fault: Fault, *, clients: int = CLIENTS) -> Run:
     """Run it once. Raises TimeoutError where the cluster does not come to work at all."""
-    run = Run(fault.name, cluster.cluster.settings_module.rpartition(".")[2])
+    run = Run(fault.name, cluster.database)
     begun_at = time.monotonic()
     team = _prepared(cluster)
-    visitors = Visitors(team.urls)
+    visitors = Visitors(team.urls, certificate=cluster.certificate)
     with Watch(cluster) as watch:
         with team.at_work(clients), visitors.at_work():
             wait_for(lambda: team.succeeded() >= BEFORE, WARM_UP_SECONDS)
@@ -87,12 +85,11 @@ def make_run(cluster: FaultyCluster, fault: Fault, *, clients: int = CLIENTS) ->
     return run
 
 
-def _prepared(cluster: FaultyCluster) -> Clients:
+def _prepared(cluster: ObservedCluster) -> Clients:
     """Clients that know how each register begins."""
-    urls = {node_id: cluster.cluster.node(node_id).site_url for node_id in cluster.node_ids}
-    team = Clients(urls, REGISTERS)
-    with requests.Session() as session:
-        session.auth = USER
+    urls = {node_id: cluster.site_url(node_id) for node_id in cluster.node_ids}
+    team = Clients(urls, REGISTERS, certificate=cluster.certificate)
+    with team.session() as session:
         for name in REGISTERS:
             wait_for(lambda name=name: team.change(session, name, "write"))
             wait_for(lambda name=name: team.read(session, name) is not None)
@@ -104,8 +101,7 @@ def _prepared(cluster: FaultyCluster) -> Clients:
 
 def _read_once_more(team: Clients) -> None:
     """What all ended with belongs to the history: nothing acknowledged may be missing."""
-    with requests.Session() as session:
-        session.auth = USER
+    with team.session() as session:
         for name in team.names:
             wait_for(lambda name=name: team.read(session, name) is not None)
 

@@ -8,7 +8,7 @@ from types import SimpleNamespace
 from tests.simulation.linearizability import Operation
 
 from .clients import Acknowledged, Clients
-from .cluster import State
+from .observed import State
 from .table import spread
 from .tickets import Ticket, miscounted
 from .verdict import disorder, lost

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from .cluster import FaultyCluster
+    from .observed import ObservedCluster
 
 ARTICLE = "Ticket"
 COUNTS = {
@@ -27,7 +27,7 @@ class Ticket:
     returned_at: int
 
 
-def counted(cluster: FaultyCluster, machine: str) -> dict[str, int]:
+def counted(cluster: ObservedCluster, machine: str) -> dict[str, int]:
     """How many tickets each node has handed out, by its database."""
     found = {node_id: cluster.rows(node_id, COUNTS[machine]) for node_id in cluster.node_ids}
     return {node_id: int(rows[0][0]) if rows else 0 for node_id, rows in found.items()}

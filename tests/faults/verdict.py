@@ -8,11 +8,11 @@ from collections import Counter
 from collections.abc import Iterator
 from pathlib import Path
 
-from tests.e2e.databases import check_invariants, rows
+from tests.e2e.databases import check_databases
 from tests.simulation.linearizability import CheckerGaveUpError, Operation, check
 
 from .clients import Clients
-from .cluster import FaultyCluster
+from .observed import ObservedCluster
 from .tickets import counted, miscounted
 
 MAX_STATES = 1_000_000
@@ -28,12 +28,12 @@ CONTEXT_CHARACTERS = 12_000
 TROUBLE = re.compile(r"Traceback|Internal Server Error|InvariantViolated|\bCRITICAL\b")
 
 
-def violations(cluster: FaultyCluster, clients: Clients, *, excused: str = "") -> Iterator[str]:
+def violations(cluster: ObservedCluster, clients: Clients, *, excused: str = "") -> Iterator[str]:
     """Everything that is wrong, in words. `excused`: what logs may say during this fault."""
     yield from clients.unexpected[:5]
     yield from disorder(clients.history)
     for node_id in cluster.node_ids:
-        found = [tuple(row) for row in rows(cluster, node_id, CHANGES)]
+        found = [tuple(row) for row in cluster.rows(node_id, CHANGES)]
         yield from (f"{node_id} {text}" for text in lost(found, clients))
     yield from unequal(cluster)
     for machine, before in clients.tickets_before.items():
@@ -43,7 +43,7 @@ def violations(cluster: FaultyCluster, clients: Clients, *, excused: str = "") -
     yield from problems_in_logs(cluster, excused)
 
 
-def unequal(cluster: FaultyCluster) -> Iterator[str]:
+def unequal(cluster: ObservedCluster) -> Iterator[str]:
     """How the databases differ. They are read one after the other, so quiet is waited for.
 
     A node may still be busy with what a client has given up.
@@ -57,9 +57,9 @@ def unequal(cluster: FaultyCluster) -> Iterator[str]:
         yield f"The databases differ: {cluster.states()} {found[:1000]}"
 
 
-def _difference(cluster: FaultyCluster) -> str:
+def _difference(cluster: ObservedCluster) -> str:
     try:
-        check_invariants(cluster, cluster.node_ids)
+        check_databases(cluster.rows, cluster.node_ids)
     except AssertionError as error:
         return str(error) or "an invariant does not hold"
     return ""
@@ -88,10 +88,10 @@ def lost(changes: list[tuple], clients: Clients) -> Iterator[str]:
     yield from (f"applied {text} {times} times" for text, times in values.items() if times > 1)
 
 
-def problems_in_logs(cluster: FaultyCluster, excused: str) -> Iterator[str]:
+def problems_in_logs(cluster: ObservedCluster, excused: str) -> Iterator[str]:
     """Tracebacks and secrets in any log of any process."""
     for node_id in cluster.node_ids:
-        for path in sorted(cluster.cluster.node(node_id).log_folder.glob("*.log")):
+        for path in cluster.logs(node_id):
             text = unread(path)
             if any(secret in text for secret in (*cluster.secrets, CARD_KEY)):
                 yield f"{node_id}: {path.name} tells a secret."

@@ -15,9 +15,12 @@ import time
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
+from pathlib import Path
 from statistics import median, quantiles
 
 import requests
+
+from .sessions import MAX_ROUNDS, direct_session
 
 COLOUR, DEFAULT_COLOUR = "#112233", "#1f6f50"
 NAME, DEFAULT_NAME = "Shop of the harness", "Corner shop"
@@ -49,11 +52,13 @@ class Visitors:
         *,
         shown: Mapping[str, Sequence[str]] = SHOWN,
         pause_seconds: float = 0.05,
+        certificate: Path | None = None,
     ) -> None:
         self._urls = urls
         self._pages = pages
         self._shown = shown
         self._pause_seconds = pause_seconds
+        self._certificate = certificate
         self._ends = threading.Event()
         self.visits: list[Visit] = []
         self.wrong: list[str] = []
@@ -80,9 +85,8 @@ class Visitors:
         return sorted(1000 * visit.more_seconds for visit in found)
 
     def _look(self, url: str) -> None:
-        with requests.Session() as session:
-            session.trust_env = False
-            for page in itertools.cycle(self._pages):
+        with direct_session(self._certificate) as session:
+            for page in itertools.islice(itertools.cycle(self._pages), MAX_ROUNDS):
                 if self._ends.wait(self._pause_seconds):
                     return
                 self._compare(session, url, page)

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 
 from typing_extensions import Self
 
-from .cluster import FaultyCluster, State, leader_in
+from .observed import ObservedCluster, State, leader_in
 
 WATCH_POLL_SECONDS = 0.05
 
@@ -24,7 +24,7 @@ class Look:
 class Watch:
     """The looks of a run. A term has one leader, and a node gives it one vote."""
 
-    def __init__(self, cluster: FaultyCluster) -> None:
+    def __init__(self, cluster: ObservedCluster) -> None:
         self.looks: list[Look] = []
         self.violations: list[str] = []
         self._cluster = cluster
