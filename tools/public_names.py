@@ -3,21 +3,28 @@
 A line of the list is `dotted.name`, or `dotted.name: member, member`. For an object that programs
 receive and do not import, `dotted.name as A heading: member, member`. For a class that programs
 create, `dotted.name(): member, member` shows its arguments too.
+
+An entry or a method also shows the example that python_examples.txt has under its heading.
 """
 
 from __future__ import annotations
 
 import re
+import textwrap
 from functools import cache
+from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 import griffe
 
 from .messages import PACKAGE
+from .signatures import attribute_signature, call_signature, is_async, is_unpacked, takes_arguments
 
 PAGES: Final = ("python.md", "without-django.md")
 LINE: Final = re.compile(r"^(raft_config[\w.]+)(\(\))?(?: as (.+?))?(?:: (.+))?$", re.MULTILINE)
 LISTS: Final = re.compile(r"<!-- made by tools/pages.py: names\n(.*?)-->", re.DOTALL)
+INDENTED_CODE: Final = re.compile(r"(?<=\n\n)(?:    .+\n?)+")
+EXAMPLES: Final = Path(__file__).with_name("python_examples.txt")
 
 
 class Entry(NamedTuple):
@@ -63,21 +70,42 @@ def _find(path: str) -> Any:
     return _package()[path.removeprefix("raft_config.")]
 
 
+@cache
+def examples() -> dict[str, str]:
+    """Each example, by the heading that it belongs to."""
+    sections = re.findall(r"^# (\S+)\n((?:.+\n)+)", EXAMPLES.read_text("utf-8"), re.MULTILINE)
+    return dict(sections)
+
+
 def _section(entry: Entry) -> str:
     found = _find(entry.path)
-    parts = [f"### {entry.heading or entry.path}"]
+    heading = entry.heading or entry.path
+    parts = [f"### {heading}"]
     if not entry.heading:
         if not _docstring(found):
             raise UndocumentedError(f"{entry.path} needs a docstring.")
-        # Programs receive most classes whose members are listed.
-        signature = _signature(found, found.name)
-        if _is_error(found):
-            parts.append(_parents(found))
-        elif signature != found.name and (entry.is_created or not entry.members):
-            parts.append(f"`{signature}`")
-        parts += [_docstring(found), _options(found)]
-    parts.append("\n".join(_member(found, name) for name in entry.members))
-    return "\n\n".join(filter(None, parts))
+        parts += [_declaration(entry, found), _docstring(found), _options(found)]
+    parts.append(_example(heading))
+
+    members = {name: _find_member(found, name) for name in entry.members}
+    attributes = [name for name, member in members.items() if not member.is_function]
+    parts.append("\n".join(_attribute(found, name) for name in attributes))
+    parts += [_method(entry, name, members[name]) for name in members if name not in attributes]
+    return _paragraphs(parts)
+
+
+def _declaration(entry: Entry, found: Any) -> str:
+    """What stands between the heading and the docstring."""
+    if _is_error(found):
+        return _parents(found)
+    if found.is_attribute:
+        signature = attribute_signature(found, found.name)
+        return _code("pyi", signature) if signature != found.name else ""
+    # Programs receive most classes whose members are listed.
+    is_received = entry.members and not entry.is_created
+    if found.is_class and (is_received or not takes_arguments(found)):
+        return ""
+    return _code("pyi", call_signature(found, found.name))
 
 
 def _is_error(found: Any) -> bool:
@@ -104,14 +132,20 @@ def _is_enum(found: Any) -> bool:
     return any(str(base).endswith("Enum") for base in found.bases)
 
 
-def _member(owner: Any, name: str) -> str:
+def _find_member(owner: Any, name: str) -> Any:
     found = owner.all_members.get(name)
     # Some methods of `config` are defined with an underscore, so that settings may have the name.
     # Only type checkers see `context = _context`.
     if found is None or (found.is_attribute and str(found.value) == f"_{name}"):
-        found = owner.all_members[f"_{name}"]
-    signature = f"{name} = {found.value}" if _is_enum(owner) else _signature(found, name)
-    text = " ".join(f"{_docstring(found)} {_options(found)}".split())
+        return owner.all_members[f"_{name}"]
+    return found
+
+
+def _attribute(owner: Any, name: str) -> str:
+    """An item of a list."""
+    found = _find_member(owner, name)
+    signature = f"{name} = {found.value}" if _is_enum(owner) else attribute_signature(found, name)
+    text = " ".join(_docstring(found).split())
     if text:
         return f"- `{signature}`: {text}"
     if signature == name:
@@ -119,71 +153,52 @@ def _member(owner: Any, name: str) -> str:
     return f"- `{signature}`"
 
 
+def _method(entry: Entry, name: str, found: Any) -> str:
+    heading = _method_heading(entry, name)
+    text = _docstring(found)
+    sync_name = name.removeprefix("a")
+    if is_async(found) and not text and sync_name in entry.members:
+        sync_heading = _method_heading(entry, sync_name)
+        anchor = sync_heading.replace(".", "").lower()
+        text = f"[`{sync_heading}`](#{anchor}) for async code."
+    signature = _code("pyi", call_signature(found, name))
+    return _paragraphs([f"#### {heading}", signature, text, _options(found), _example(heading)])
+
+
+def _method_heading(entry: Entry, name: str) -> str:
+    """Such as `config.set`. A heading in plain words names no class, so its methods do not."""
+    heading = entry.heading or entry.path
+    if not heading.startswith("raft_config."):
+        return name
+    return f"{heading.rpartition('.')[2]}.{name}"
+
+
+def _example(heading: str) -> str:
+    return _code("pycon", examples()[heading]) if heading in examples() else ""
+
+
 def _options(found: Any) -> str:
     """A sentence that lists the keys of `**options: Unpack[...]`; "" without such a parameter."""
     if not found.is_function:
         return ""
     for parameter in found.parameters:
-        if _is_unpacked(parameter):
+        if is_unpacked(parameter):
             typed_dict = _find(parameter.annotation.slice.canonical_path)
             keys = ", ".join(f"`{key}`" for key in sorted(typed_dict.all_members))
             return f"[Options](#options-of-a-write): {keys}."
     return ""
 
 
-def _is_unpacked(parameter: Any) -> bool:
-    return str(parameter.annotation).startswith("Unpack[")
-
-
 def _docstring(found: Any) -> str:
-    return str(found.docstring.value) if found.docstring else ""
+    """Its indented code is fenced, so that it gets colours."""
+    text = str(found.docstring.value) if found.docstring else ""
+    fenced = INDENTED_CODE.sub(lambda code: _code("py", textwrap.dedent(code[0])) + "\n", text)
+    return fenced.rstrip()
 
 
-def _signature(found: Any, name: str) -> str:
-    if found.is_attribute:
-        has_type = found.annotation and str(found.annotation) != "Final"
-        return f"{name}: {found.annotation}" if has_type else name
-    if found.is_class:
-        parameters = _parameters(found)
-        return f"{name}({parameters})" if parameters else name
-    prefix = "async " if "async" in found.labels else ""
-    return f"{prefix}{name}({_parameters(found)}) -> {_return_type(found)}"
+def _code(language: str, code: str) -> str:
+    return f"```{language}\n{code.rstrip()}\n```"
 
 
-def _return_type(function: Any) -> str:
-    """What a caller gets. The annotation of a decorated generator describes only the generator."""
-    decorators = {decorator.callable_path for decorator in function.decorators}
-    if "contextlib.contextmanager" in decorators:
-        return f"ContextManager[{function.returns.slice}]"
-    if "pytest.fixture" in decorators and str(function.returns).startswith("Iterator["):
-        return str(function.returns.slice)
-    return str(function.returns)
-
-
-def _parameters(found: Any) -> str:
-    if found.is_class and found.name == "Setting":  # its `__init__` is only for type checkers
-        fields = (field for field in found.attributes.values() if "property" not in field.labels)
-        return ", ".join(_assigned(field.name, field.value) for field in fields if field.annotation)
-    words: list[str] = []
-    for parameter in found.parameters:
-        if _is_internal_field(found, parameter.name):
-            continue
-        stars = {"var_positional": "*", "var_keyword": "**"}.get(parameter.kind.name, "")
-        if parameter.kind.name == "keyword_only" and not any(word[0] == "*" for word in words):
-            words.append("*")
-        if _is_unpacked(parameter):
-            words.append(f"**{parameter.name}")
-        elif parameter.name not in ("self", "cls"):
-            annotation = f": {parameter.annotation}" if parameter.annotation else ""
-            default = None if stars else parameter.default
-            words.append(_assigned(f"{stars}{parameter.name}{annotation}", default))
-    return ", ".join(words)
-
-
-def _is_internal_field(found: Any, name: str) -> bool:
-    field = found.members.get(name)
-    return bool(field and field.docstring and field.docstring.value.startswith("Internal"))
-
-
-def _assigned(name: str, default: object) -> str:
-    return name if default is None else f"{name} = {default}"
+def _paragraphs(parts: list[str]) -> str:
+    return "\n\n".join(filter(None, parts))

@@ -235,7 +235,7 @@ class RolloutStatus:
 
     @property
     def advice(self) -> str:
-        """What a person can do about the `obstacle`."""
+        """What a person can do if the guard would not let the step pass now; otherwise ""."""
         if not self.obstacle:
             return ""
         if self._estimate.is_futile:

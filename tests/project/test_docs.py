@@ -28,6 +28,7 @@ from raft_config.schema import Setting, registry
 from raft_config.schema.declarative import registry as classes
 from raft_config.schema.kinds import BUILTIN
 from raft_config.signals import config_changed
+from tools.public_names import PAGES as REFERENCE_PAGES
 from tools.site import UNLISTED_PAGES
 
 from ..cli.conftest import Stdin
@@ -92,13 +93,18 @@ NOT_RUN = {
 FENCED = re.compile(r"^( *)```(\S*)\n(.*?)^\1```", re.MULTILINE | re.DOTALL)
 
 
+def is_generated(page: str, language: str) -> bool:
+    """A signature, a line of a docstring, or an example that test_python_examples.py runs."""
+    return Path(page).name in REFERENCE_PAGES and language in ("pyi", "py", "pycon")
+
+
 def blocks(page: str) -> list[tuple[str, str, str]]:
     """Where each block is that can be run, its language, and its text."""
     found = FENCED.findall((ROOT / page).read_text())
     return [
         (f"{page}:{number}", language, textwrap.dedent(text))
         for number, (_, language, text) in enumerate(found, 1)
-        if not text.startswith(tuple(NOT_RUN))
+        if not text.startswith(tuple(NOT_RUN)) and not is_generated(page, language)
     ]
 
 
@@ -268,9 +274,9 @@ def test_every_snippet_is_run_by_a_test(page: str) -> None:
         assert set(found) <= RUN_HERE
 
 
-@pytest.mark.parametrize("page", sorted({"README.md", *PAGES_OF_DOCS} - {"docs/python.md"}))
+@pytest.mark.parametrize("page", ["README.md", *PAGES_OF_DOCS])
 def test_no_snippet_is_only_indented(page: str) -> None:
-    """It would be no block to what is above. That one page has the docstrings of the code."""
+    """It would be no block to what is above."""
     outside = FENCED.sub("", (ROOT / page).read_text())
     assert re.findall(r"(?<=\n\n)    \S.*", outside) == []
 

@@ -23,7 +23,12 @@ class Options(Common):
 class Shop:
     """Sells bread."""
 
+    town: str
+    """Where it is."""
+
     def __init__(self, town: str): ...
+
+    async def aclose(self) -> None: ...
 
     def _close(self, hours: int = 1) -> None:
         """Lock the door."""
@@ -38,6 +43,14 @@ def lunch() -> Iterator[None]:
     """Close for a while."""
 
 def bake() -> None: ...
+
+def deliver(street_and_number: str, *, loaves_of_bread=1, is_urgent: bool = False) -> None:
+    """Bring bread.
+
+        deliver("Mill Lane 1")
+
+    It may be late.
+    """
 '''
 
 
@@ -50,15 +63,53 @@ def _package(monkeypatch, tmp_path):
 
 @pytest.mark.usefixtures("_package")
 def test_entry_shows_signatures_texts_and_inherited_options():
-    assert names("raft_config.Shop(): close, sell").splitlines() == [
+    assert names("raft_config.Shop(): close, sell, aclose, town").split("\n\n") == [
         "### raft_config.Shop",
-        "",
-        "`Shop(town: str)`",
-        "",
+        "```pyi\nclass Shop(town: str)\n```",
         "Sells bread.",
+        "- `town: str`: Where it is.",
+        "#### Shop.close",
+        "```pyi\ndef close(hours: int = 1) -> None\n```",
+        "Lock the door.",
+        "#### Shop.sell",
+        "```pyi\ndef sell(**options) -> int\n```",
+        "[Options](#options-of-a-write): `comment`, `user`.",
+        "#### Shop.aclose",
+        "```pyi\nasync def aclose() -> None\n```",
+        "[`Shop.close`](#shopclose) for async code.",
+    ]
+
+
+@pytest.mark.usefixtures("_package")
+def test_object_that_programs_receive_does_not_show_its_class():
+    assert names("raft_config.Shop as A shop: close").split("\n\n")[:2] == [
+        "### A shop",
+        "#### close",
+    ]
+    assert "class Shop" not in names("raft_config.Shop: close")
+
+
+@pytest.mark.usefixtures("_package")
+def test_long_signature_is_wrapped_and_code_in_a_docstring_is_fenced():
+    assert names("raft_config.deliver").splitlines() == [
+        "### raft_config.deliver",
         "",
-        "- `close(hours: int = 1) -> None`: Lock the door.",
-        "- `sell(**options) -> int`: [Options](#options-of-a-write): `comment`, `user`.",
+        "```pyi",
+        "def deliver(",
+        "    street_and_number: str,",
+        "    *,",
+        "    loaves_of_bread=1,",
+        "    is_urgent: bool = False,",
+        ") -> None",
+        "```",
+        "",
+        "Bring bread.",
+        "",
+        "```py",
+        'deliver("Mill Lane 1")',
+        "```",
+        "",
+        "It may be late.",
     ]
 
 
@@ -71,7 +122,7 @@ def test_undocumented_entry_is_refused(line):
 
 @pytest.mark.usefixtures("_package")
 def test_context_manager_is_not_shown_as_an_iterator():
-    assert "`lunch() -> ContextManager[None]`" in names("raft_config.lunch")
+    assert "def lunch() -> ContextManager[None]" in names("raft_config.lunch")
 
 
 def test_error_shows_its_public_parents():
