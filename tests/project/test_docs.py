@@ -20,7 +20,6 @@ import pytest
 from django.core.checks import run_checks
 from django.template import Context, Template
 from django.test import Client, RequestFactory, override_settings
-from markdown.extensions.toc import slugify
 
 from benchmarks import fast_settings
 from raft_config import Conditional, config, context_processors
@@ -291,9 +290,10 @@ LINK = re.compile(r"\]\(([^)#:\s]*)(?:#([^)\s]*))?\)")
 
 
 def headings(page: Path) -> set[str]:
-    """The anchors of a page."""
+    """The anchors of a page, as GitHub makes them."""
     text = FENCED.sub("", page.read_text())
-    return {slugify(heading, "-") for heading in re.findall(r"^#+ (.+)$", text, re.MULTILINE)}
+    titles = re.findall(r"^#+ (.+)$", text, re.MULTILINE)
+    return {re.sub(r"[^\w -]", "", title.lower()).replace(" ", "-") for title in titles}
 
 
 @pytest.mark.parametrize(
