@@ -200,7 +200,7 @@ def granted_without_group() -> list[str]:
     """The codenames of the permissions that somebody has for a group that is not declared."""
     if not installed_apps.is_installed("django.contrib.auth"):
         return []
-    in_use = set()
+    in_use: set[str] = set()
     for setting in schema.declared().values():
         in_use.update(group_codename(action, setting.group_id) for action in _VIEWING)
     permission = installed_apps.get_model("auth", "Permission")

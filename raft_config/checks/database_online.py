@@ -13,7 +13,6 @@ from django.utils import translation
 
 from .. import schema
 from ..conf import ETCD, RaftConfig, name_of
-from ..live.setting_state import ignored_changes
 from ..models import Node, ScheduledChange, StoredValue
 from ..state_machine import Value, inner_texts
 from ..storage.local.files import is_in_memory
@@ -291,7 +290,7 @@ def check_former_names_have_no_later_value(config: RaftConfig) -> Iterator[Check
         return
     rows = StoredValue.objects.using(config.database).values_list("name", "text", "index")
     stored = {name: Value(text, index) for name, text, index in rows}
-    for former_name, name in ignored_changes(stored).items():
+    for former_name, name in schema.resolution.ignored_changes(stored).items():
         yield Warning(
             f"The former name {former_name} has a later value than {name}. That value is ignored.",
             hint=f"`manage.py raft_config stale` shows both. Set {name} if you want the later one; "

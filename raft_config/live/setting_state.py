@@ -296,23 +296,6 @@ def setting_state_of(
     )
 
 
-def ignored_changes(stored: Mapping[str, Value]) -> dict[str, str]:
-    """Map each former name with a later value than the one in use to the setting's current name.
-
-    Older code has stored that value, usually after a rollback.
-    """
-    ignored = {}
-    for former_name, name in present_names().items():
-        if former_name not in stored:
-            continue
-        in_use = setting_state_of(name, stored)
-        former = setting_state_of(name, {former_name: stored[former_name]})
-        is_same = former.has_value_of(in_use) and former.is_off == in_use.is_off
-        if former.index > in_use.index and not is_same:
-            ignored[former_name] = name
-    return ignored
-
-
 def _planned_part(change: PlannedChange, name: str, names: tuple[str, ...]) -> Planned:
     """What `change` does to the setting `name`. `names` are its current and former names."""
     text = _first_not_none(change.texts.get(known) for known in names)

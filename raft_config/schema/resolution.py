@@ -9,7 +9,7 @@ from __future__ import annotations
 import logging
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from inspect import getattr_static
-from typing import Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 from django.core.exceptions import ValidationError
 from django.utils.functional import Promise
@@ -23,6 +23,9 @@ from .declarative import Settings, attributes, registry
 from .masking import without_value
 from .setting import Setting
 from .strict_json import UnreadableValue, is_same_value
+
+if TYPE_CHECKING:
+    from ..state_machine import Value
 
 logger = logging.getLogger("raft_config")
 
@@ -49,6 +52,20 @@ def is_same_with_conditions(first: Any, second: Any) -> bool:
         for value in (first, second)
     )
     return is_same_value(*parts)
+
+
+def ignored_changes(stored: Mapping[str, Value]) -> dict[str, str]:
+    """Map each former name with a later value than the one in use to the setting's current name.
+
+    Older code has stored that value, usually after a rollback.
+    """
+    in_use = resolve(stored)
+    ignored = {}
+    for former_name, name in present_names().items():
+        former = stored.get(former_name)
+        if former and former.index > in_use[name].index and former.text != in_use[name].text:
+            ignored[former_name] = name
+    return ignored
 
 
 def stored_name_of(name: str, texts: Mapping[str, object]) -> str | None:

@@ -9,8 +9,8 @@ from django.utils.translation import ngettext
 
 from ...conf.translation import localized_message
 from ...exceptions import noop
-from ...live.setting_state import ignored_changes
 from ...schema import declared, resolve, stubs
+from ...schema.resolution import ignored_changes
 from ...state_machine import Origin, Rewrite, Scheduled
 from ...writing.answering.outcomes import Outcome, write
 from ...writing.planning.maintenance import (
