@@ -7,10 +7,13 @@ implements it. The path is imported at the first call, so a process loads only t
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import cache
 from importlib import import_module
 from typing import Any, Final
 
 _paths: Final[dict[str, str]] = {}
+
+_module: Final = cache(import_module)  # so that only the first call takes a lock of the import
 
 
 def register(**paths: str) -> None:
@@ -24,6 +27,6 @@ def hook(name: str) -> Callable[..., Any]:
     def call(*arguments: Any) -> Any:
         # Not Django's `import_string`: the state machine, which knows no framework, has a hook.
         module, _, function = _paths[name].rpartition(".")
-        return getattr(import_module(module), function)(*arguments)
+        return getattr(_module(module), function)(*arguments)
 
     return call

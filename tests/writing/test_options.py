@@ -21,6 +21,7 @@ from raft_config import (
     rollouts,
 )
 from raft_config.exceptions import AwaitingApprovalError, ConflictError, InvalidCommandError
+from raft_config.models import Change
 from raft_config.writing.answering import options as option_classes
 from raft_config.writing.sending import delivery
 
@@ -201,11 +202,13 @@ def test_common_options_have_their_effect(name, waits):
 
 
 @pytest.mark.parametrize("name", writes_with("expected_index"))
-def test_expected_index_stops_a_write_after_another_change(name):
+def test_expected_index_stops_a_write_after_another_change(name, waits):
     write = prepared(name)
     (before,) = history.changes(limit=1)
+    waits.clear()
     with pytest.raises(ConflictError):
         write(expected_index=1)
+    assert len(waits) <= 2  # one read and one write: it does not try again
     assert history.changes(limit=1) == [before]
     write(expected_index=before.index)
     assert history.changes(limit=1) != [before]
@@ -270,6 +273,14 @@ def test_switch_notices_a_later_switch_and_an_index_that_does_not_exist():
     assert not config.is_switched_off("BETA")
 
 
+def test_switch_notices_a_change_that_has_left_the_history():
+    first = config.set("BETA", value=True)
+    config.BETA = FOR_ADA
+    Change.objects.all().delete()
+    with pytest.raises(ConflictError):
+        config.switch_off("BETA", expected_index=first)
+
+
 @pytest.mark.parametrize("prefix", ["", "a"])
 def test_arguments_that_earlier_releases_passed_on_still_work(prefix):
     def call(name, *arguments, **options):
@@ -322,6 +333,15 @@ def test_retry_of_a_list_edit_does_not_undo_what_others_have_done_since():
     flags.add_to_flag("BETA", "user", "bob", "ada")
     assert flags.remove_from_flag("BETA", "user", "bob", request_id="remove")
     assert users_with_flag() == ["ada", "bob", "eve"]
+
+
+def test_retry_of_a_list_edit_that_needs_approval_files_one_request(deploy, admin_user):
+    deploy(BETA=Setting(default=False, approval=True))
+    options = {"user": admin_user, "comment": "Paid", "request_id": "once"}
+    for _attempt in range(2):
+        with pytest.raises(AwaitingApprovalError):
+            flags.add_to_flag("BETA", "user", "bob", **options)
+    assert (len(approvals.open_requests()), users_with_flag()) == (1, [])
 
 
 def test_list_edit_refuses_the_request_id_of_another_change():
