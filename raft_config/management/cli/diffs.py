@@ -84,7 +84,7 @@ def removed_rule_lines(differences: Iterable[Difference]) -> list[str]:
     lines = []
     for name, old, new in differences:
         before = state_in(name, old)
-        if before.setting is None or not before.cases:
+        if before.setting is None:
             continue
         old_side = decoded_side(value_line, before.setting, before.given)
         new_side = decoded_side(value_line, before.setting, state_in(name, new).given)
