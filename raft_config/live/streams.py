@@ -39,14 +39,13 @@ class StreamGuard:
         """Whether a lookup should use a connection of its own, rather than open the site's."""
         if "text/event-stream" not in self._request.META.get("HTTP_ACCEPT", "").lower():
             return False
-        engine = connections.settings[alias]["ENGINE"]
-        if (
-            f"{engine}.base" not in sys.modules
-        ):  # the site may lack the driver of an unused database
+        entry = connections.settings[alias]
+        is_backend_loaded = f"{entry['ENGINE']}.base" in sys.modules
+        if not is_backend_loaded:  # the site may lack the driver of an unused database
             return False
         # Another backend, other settings or a wrapper may select a tenant, which ours would lack.
         connection = connections[alias]
-        is_as_configured = connection.settings_dict is connections.settings[alias]
+        is_as_configured = connection.settings_dict is entry
         return is_stock(type(connection)) and is_as_configured and not connection.execute_wrappers
 
     def call(self, lookup: Callable[[], Result]) -> Result:
