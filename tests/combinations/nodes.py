@@ -118,6 +118,7 @@ class Node:
     def start(self, model):
         """Run the code that the model has deployed."""
         socket = self.folder / "socket"
+        socket.unlink(missing_ok=True)  # if the last process was stopped right after its start
         keys, settings = code_of_model(model)
         self._pid = self.project.fork(
             {

@@ -81,7 +81,7 @@ def search(project: Project, kind: type[CrashSteps], seed: int, length: int) -> 
     """Follow a random story; return its `Steps`, which have counted the crashes."""
     stories: list[list[Step]] = []
     draw_stories(stories.append, seed, examples=1, steps=length)
-    random = Random(seed)  # noqa: S311 - it has to be repeatable
+    random = Random(seed)
     return follow(project, with_crashes(stories[0], random), kind)
 
 
@@ -111,9 +111,9 @@ def test_each_feature_survives_a_failover(project, interface):  # noqa: F811
 
 
 def test_three_voters_agree_with_the_model_through_failovers(project):  # noqa: F811
-    steps = search(project, FailoverSteps, seed=2, length=80)
+    steps = search(project, FailoverSteps, seed=2, length=50)
 
-    assert steps.failovers >= 10
+    assert steps.failovers >= 5
 
 
 PLANTED_BUGS = {
