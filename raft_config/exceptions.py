@@ -2,7 +2,8 @@
 
 After a failed change a caller must know whether it took effect. So each error says one of three
 things: nothing was stored, the change was not applied, or the outcome is unknown and the same
-request can be sent again. A change raises `CommandError` or `ProposalError`. A message between
+request can be sent again. It speaks only of its own attempt: an earlier one whose outcome was
+unknown may still take effect. A change raises `CommandError` or `ProposalError`. A message between
 nodes raises `PeerError` in the sender, and `MessageRefusedError` in the receiver.
 """
 
@@ -202,7 +203,7 @@ class ProposalError(RaftConfigError):
 
 
 class NotLeaderError(ProposalError):
-    """This node is not the leader. Nothing was stored."""
+    """This node is not the leader. This attempt stored nothing."""
 
     def __init__(self, leader_id: str | None, term: int, *, is_removed: bool = False) -> None:
         known = noop("Node %(leader)s leads term %(term)d; send the change there.")
@@ -221,7 +222,7 @@ class NotLeaderError(ProposalError):
 
 
 class UnavailableError(ProposalError):
-    """The cluster cannot accept changes now. Nothing was stored."""
+    """The cluster cannot accept changes now. This attempt stored nothing."""
 
 
 class CopiedDatabaseError(UnavailableError):
@@ -306,13 +307,13 @@ class NotPendingError(ProposalError):
 
 
 class EntryLostError(ProposalError):
-    """Another leader replaced the entry, so the command will never be applied."""
+    """Another leader replaced the entry, so this attempt will never take effect."""
 
     def __init__(self, index: int, term: int) -> None:
         super().__init__(
             noop(
-                "The change was not made: a new leader replaced the entry at index %(index)d of "
-                "term %(term)d. Send the change again."
+                "This attempt changed nothing: a new leader replaced the entry at index %(index)d "
+                "of term %(term)d. Send the change again."
             ),
             index=index,
             term=term,
@@ -323,6 +324,9 @@ class EntryLostError(ProposalError):
 
 class OutcomeUnknownError(ProposalError):
     """There was no answer in time, so the change may still be applied.
+
+    Retry with `request_id` until the call succeeds or is refused for good. An `UnavailableError` of
+    a retry does not mean that the first attempt has failed.
 
     `request_id` is "" for a change that has none, such as a change of the members.
     """

@@ -33,8 +33,8 @@ MEANINGS: Final[Mapping[int, str]] = {
     413: "The body is too large.",
     415: "The body is not JSON.",
     501: "This site does not run under ASGI.",
-    503: "No leader, no majority, or too many waiters: nothing was changed, try again later.",
-    504: "It is not known whether this takes effect: retry with the same `request_id`.",
+    503: "No leader, no majority, or too many waiters: this attempt changed nothing, try again.",
+    504: "This may still take effect: keep retrying with the same `request_id`, also after a 503.",
 }
 READ: Final = (400, 401, 403, 503)
 WRITE: Final = (*READ, 409, 504)

@@ -55,8 +55,9 @@ class DeclaredConfig(Reader):
     - `expires_at`: a time in the same form, at which the earlier values come back.
 
     ValidationError, InvalidCommandError, ConflictError, NotLeaderError, UnavailableError and
-    EntryLostError guarantee that nothing was changed. After OutcomeUnknownError, try again with its
-    request id to find out. AwaitingApprovalError means that a second person has to approve first.
+    EntryLostError guarantee that this attempt changed nothing. After OutcomeUnknownError, keep
+    trying with its request id to find out. AwaitingApprovalError means that a second person has to
+    approve first.
     """
 
     @hides_secrets

@@ -43,9 +43,9 @@ def propose(
     the other arguments.
 
     ValidationError (with an error_dict by name), InvalidCommandError, NotLeaderError,
-    UnavailableError, EntryLostError and ConflictError guarantee that nothing was changed.
+    UnavailableError, EntryLostError and ConflictError guarantee that this attempt changed nothing.
     AwaitingApprovalError means that the change has become a request. After OutcomeUnknownError,
-    retry with its request id.
+    keep retrying with its request id.
     """
     # A single name would be read as a sequence of letters, and a generator can be read only once.
     reset = (reset,) if isinstance(reset, str) else tuple(reset)

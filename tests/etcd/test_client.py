@@ -156,7 +156,7 @@ def test_login_is_renewed_when_users_were_changed_in_etcd(client):
 def test_overloaded_etcd_has_stored_nothing(client):
     with (
         serving(refusal(429, 8, "etcdserver: too many requests")) as server,
-        pytest.raises(UnavailableError, match=r"overloaded\. Nothing was changed") as caught,
+        pytest.raises(UnavailableError, match=r"overloaded\. This attempt changed") as caught,
     ):
         client(server.url).request("kv/txn", {})
     assert not isinstance(caught.value, (PeerUnavailableError, OutOfSpaceError))

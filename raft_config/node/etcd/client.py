@@ -277,7 +277,9 @@ def _answer(endpoint: str, status: int, body: bytes) -> Answer:
         )
     if message == TOO_MANY_REQUESTS:
         raise UnavailableError(
-            noop("etcd at %(endpoint)s is overloaded. Nothing was changed; try again later."),
+            noop(
+                "etcd at %(endpoint)s is overloaded. This attempt changed nothing; try again later."
+            ),
             endpoint=endpoint,
         )
     if status >= HTTPStatus.INTERNAL_SERVER_ERROR or status == HTTPStatus.REQUEST_TIMEOUT:

@@ -119,7 +119,7 @@ def submit_in_parts(
             raise  # The parts have to stay: they may still be combined.
         _drop_parts(stored, submit)
         raise UnavailableError(
-            noop("There was no answer in time. Nothing was changed; try again.")
+            noop("There was no answer in time. This attempt changed nothing; try again.")
         ) from error
     except RaftConfigError as error:
         _drop_parts(stored, submit)
