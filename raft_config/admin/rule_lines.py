@@ -41,15 +41,17 @@ class RuleLine(NamedTuple):
 
     @property
     def html(self) -> str:
-        return format_html("{}: {}", inline_difference(self.who), inline_difference(self.value))
+        who = inline_difference(self.who)
+        value = inline_difference(self.value)
+        if sum(len(part.text) for part in self.who) <= MAX_UNSCROLLED:
+            return format_html("{}: {}", who, value)
+        # The value stays in view.
+        markup = '<span class="raft-long-rule" tabindex="0">{}</span> {}: {}'
+        return format_html(markup, who, _("Value"), value)
 
     @property
     def length(self) -> int:
         return sum(len(part.text) for part in self.who + self.value)
-
-    @property
-    def scrolls(self) -> bool:
-        return sum(len(part.text) for part in self.who) > MAX_UNSCROLLED
 
 
 def compare_rules(old: Side, new: Side) -> list[RuleLine]:

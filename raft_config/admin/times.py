@@ -39,7 +39,7 @@ def with_weekday(at: datetime | None) -> str:
     if at is None or _day_name(at):
         return in_words(at)
     weekday = isolated(str(WEEKDAYS[at.weekday()]))
-    return f"{weekday}\N{NO-BREAK SPACE}{in_words(at)}"
+    return f"{weekday} {in_words(at)}"
 
 
 def _day_name(at: datetime) -> str:

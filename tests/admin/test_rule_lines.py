@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 
 import pytest
+from django.utils.html import strip_tags
 
 from raft_config import Conditional, config
 from raft_config.admin.changes import coming_step
@@ -126,4 +127,7 @@ def test_builder_gets_a_list_of_any_length():
 def test_only_a_long_rule_scrolls_in_the_review():
     users = ", ".join(f"user{number}" for number in range(100))
     step = step_to(Conditional(10, {f"user is one of {users}": 1}), before=10)
-    assert [line.scrolls for line in step.rule_lines] == [True, False]
+    long_rule, base = (line.html for line in step.rule_lines)
+    assert long_rule.startswith('<span class="raft-long-rule"')
+    assert strip_tags(long_rule).endswith("user99 Value: 1")
+    assert "raft-long-rule" not in base

@@ -37,8 +37,7 @@ def day(number):
 
 
 def messages_of(response):
-    texts = map(strip_tags, get_messages(response.wsgi_request))
-    return [text.replace("\N{NO-BREAK SPACE}", " ") for text in texts]
+    return [strip_tags(message) for message in get_messages(response.wsgi_request)]
 
 
 @pytest.mark.parametrize(

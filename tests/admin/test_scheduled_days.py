@@ -14,11 +14,12 @@ from raft_config.admin.settings.rollout_section import timeline_steps
 from raft_config.admin.times import period_in_words, with_weekday
 from raft_config.approvals import requests, without_approval
 from raft_config.templatetags.raft_config_admin import whole_dates
+from raft_config.writing.admitting.gate import WITHOUT_APPROVAL
 
 from .conftest import LIMIT, LIST, SCHEDULES, text_of
 
 FRIDAY = dt.datetime(2100, 3, 26, tzinfo=dt.timezone.utc)
-WHOLE_FRIDAY = 'Friday\N{NO-BREAK SPACE}<span class="raft-date">2100-03-26 00:00</span>'
+WHOLE_FRIDAY = 'Friday <span class="raft-date">2100-03-26 00:00</span>'
 
 
 @pytest.fixture(autouse=True)
@@ -36,7 +37,7 @@ def test_review_message_and_timeline_name_the_weekday_and_keep_the_date_whole(ed
 
 def test_weekday_is_in_the_language_of_the_reader_and_only_beside_a_date():
     with translation.override("de"):
-        assert with_weekday(FRIDAY) == "Freitag\N{NO-BREAK SPACE}2100-03-26 00:00"
+        assert with_weekday(FRIDAY) == "Freitag 2100-03-26 00:00"
     with translation.override("ar"):
         assert with_weekday(FRIDAY).startswith("\N{FIRST STRONG ISOLATE}")
     with time_machine.travel(FRIDAY - dt.timedelta(hours=1)):
@@ -54,6 +55,12 @@ def test_marking_a_date_escapes_plain_text_and_leaves_html_alone():
     assert whole_dates("<b> 2100-03-26") == '&lt;b&gt; <span class="raft-date">2100-03-26</span>'
     link = SafeString('<a href="2100-03-26.pdf">')
     assert whole_dates(link) == link
+
+
+def test_scheduled_emergency_is_marked_in_the_language_of_the_reader(editor, settings):
+    config.set("LIMIT", 20, apply_at=FRIDAY, comment=f"{WITHOUT_APPROVAL}Agreed")
+    settings.LANGUAGE_CODE = "de"
+    assert "Ohne Genehmigung: Agreed" in editor.text(SCHEDULES)
 
 
 def test_request_calls_only_the_present_value_now(editor, settings):
