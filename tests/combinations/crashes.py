@@ -18,6 +18,13 @@ from .steps import Steps
 
 VOTERS = 3
 
+TIMING = {
+    "HEARTBEAT_INTERVAL_SECONDS": 0.6,
+    "ELECTION_TIMEOUT_SECONDS": 2.0,
+    "APPEND_RETRY_SECONDS": 1.5,
+}
+"""Slower than the defaults, so that three voters keep their leader on a busy machine."""
+
 REPEATED_WITH_ID = (
     *("set_values", "set_conditions", "reset", "switch", "roll_out", "move_rollout"),
     *("edit_exception", "cancel", "edit_plan", "end_now", "go_back", "import_file"),
@@ -179,6 +186,9 @@ class FailoverSteps(CrashSteps):
             if len(self.nodes) < VOTERS:  # at the start, and after a backup was restored
                 self._grow()
             super().follow([next_step])
+
+    def _new_node(self, node_id: str, **config: Any) -> Node:
+        return super()._new_node(node_id, **TIMING, **config)
 
     def _grow(self) -> None:
         self._has_grown = False
