@@ -9,6 +9,7 @@ leader, and occupy the threads that the node needs to receive messages.
 from __future__ import annotations
 
 import logging
+import threading
 from concurrent.futures import Future, ThreadPoolExecutor
 
 from ..core.events import AllowLeadership
@@ -42,6 +43,8 @@ class ReachabilityCheck:
         self._node = node
         self._pinger: ThreadPoolExecutor | None = None
         self._ping: Future[bool] | None = None
+        self._polling = threading.Lock()
+        """Two drivers may run in one process, as when a standby has taken over from a slow one."""
         self._failed = 0
         self._next_at = 0.0
         self.marks: object = None
@@ -58,7 +61,12 @@ class ReachabilityCheck:
             return
         if seen.is_resting and seen.may_lead and not seen.is_leader:
             return  # the leader's heartbeats arrive at this URL
-        is_reachable = self._poll(seen.rest_seconds)
+        if not self._polling.acquire(blocking=False):
+            return
+        try:
+            is_reachable = self._poll(seen.rest_seconds)
+        finally:
+            self._polling.release()
         # This database may be a copy, and the site that answered may be the original.
         if is_reachable:
             node.copies.query_again(self.marks)

@@ -617,6 +617,24 @@ def test_node_that_its_own_url_does_not_answer_may_not_lead_until_it_does(node, 
     assert "may lead again" in caplog.text
 
 
+def test_two_drivers_of_one_process_count_a_ping_once(node, peers):
+    peers.down = {"a"}
+    node.check_reachability()
+    ping = node.reachability._ping
+    eventually(ping.done)
+
+    def let_other_driver_go_first():
+        del ping.done
+        other = threading.Thread(target=node.reachability.check, args=(node.state,))
+        other.start()
+        other.join()
+        return True
+
+    ping.done = let_other_driver_go_first
+    node.check_reachability()
+    assert node.state.may_lead  # one failure is not enough
+
+
 def test_driver_that_starts_takes_nothing_for_granted(node, make, peers):
     """Its predecessor knew that the web tier is down; one that has not asked yet knows nothing."""
     peers.down = {"a"}
