@@ -108,14 +108,14 @@ def test_first_part_needs_no_word_of_raft():
     assert {page: hits for page, hits in found.items() if hits} == {}
 
 
-@pytest.mark.parametrize("limit", ["10,000", "512 KiB"])
-def test_limit_stands_on_one_page(limit):
+@pytest.mark.parametrize(
+    ("limit", "page"), [("10,000", "docs/limits.md"), ("512 KiB", "docs/entering-values.md")]
+)
+def test_limit_stands_on_one_page(limit, page):
     # The first has the defaults of keys, the second the limits of other programs.
     pages = {"README.md", *PAGES_OF_DOCS} - {"docs/reference.md", "docs/comparison.md"}
     stated = re.compile(rf"(?<![\d,]){limit}")
-    assert {path for path in pages if stated.search((ROOT / path).read_text())} == {
-        "docs/limits.md"
-    }
+    assert {path for path in pages if stated.search((ROOT / path).read_text())} == {page}
 
 
 def test_changelog_has_an_entry_for_this_version():
