@@ -48,7 +48,7 @@ def test_flag_needs_attention_for_as_long_as_visitors_miss_its_temporary_value(e
     assert MISSED in page
     assert "only once the setting is resumed" in editor.text(f"{EDIT}?name=OPEN")
     scheduled = editor.text(SCHEDULES)
-    assert "Switched off until tomorrow" in scheduled
+    assert "Not in force scheduled until tomorrow" in scheduled
     assert "visitors keep" not in scheduled
 
     config.resume("OPEN")
