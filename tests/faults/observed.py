@@ -72,6 +72,9 @@ class ObservedCluster(ABC):
     def logs(self, node_id: str) -> list[Path]:
         """Those of all its processes."""
 
+    def wait_for_late_messages(self) -> None:  # noqa: B027 - most networks hold nothing back
+        """Return once the network has delivered or given up all that was sent during a fault."""
+
     # -- what they say
 
     def leader(self) -> str | None:

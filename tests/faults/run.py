@@ -74,6 +74,7 @@ def make_run(cluster: ObservedCluster, fault: Fault, *, clients: int = CLIENTS) 
             _wait_until(lambda: _ok_since(team, healed_at) >= DURING_OR_AFTER, HEALED_SECONDS)
         if not _wait_until(lambda: _are_equal(watch), HEALED_SECONDS):
             run.violations.append(f"Not equal {HEALED_SECONDS:g} s after healing: {watch.look()}")
+        cluster.wait_for_late_messages()
         watch.look()
     _read_once_more(team)
     run.violations += [*watch.violations, *verdict.violations(cluster, team, excused=fault.excused)]

@@ -60,6 +60,16 @@ def open_connections(network: Network, sender: str, receiver: str) -> list[Drop]
     return drops
 
 
+def unacknowledged_bytes(network: Network, host: str) -> int:
+    """How much TCP is still trying to deliver from this host, also on closed connections."""
+    listing = _run_on(network, host, "ss", "--tcp", "--numeric", "--no-header")
+    total = 0
+    for line in listing.splitlines():
+        _state, _receive_queue, send_queue, *_addresses = line.split()
+        total += int(send_queue)
+    return total
+
+
 def _count_dropped(network: Network, host: str) -> int:
     listing = _run_on(network, host, "nft", "--json", "list", "table", "ip", "faults")
     rules = [item["rule"] for item in json.loads(listing)["nftables"] if "rule" in item]

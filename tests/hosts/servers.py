@@ -12,12 +12,17 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
+from benchmarks.nodes import wait_for
 from tests.e2e.databases import sqlite_rows
 from tests.faults.observed import ObservedCluster
 from tests.installed.machines import COPY, PAGE, SECRET, Machine, make_stand_ins, write_files
 from tests.installed.site import ROOT, Site, blocks, eventually, follow
 
+from .firewall import unacknowledged_bytes
 from .network import ADDRESSES, Network
+
+LATE_SECONDS = 180.0
+"""Linux waits up to two minutes before it sends a packet again."""
 
 WORKLOAD = f"""
 import sys
@@ -63,6 +68,15 @@ class Servers(ObservedCluster):
 
     def logs(self, node_id: str) -> list[Path]:
         return sorted(self.machines[node_id].root.rglob("*.log"))
+
+    def wait_for_late_messages(self) -> None:
+        """TCP goes on sending a request that its sender has given up.
+
+        Such a change may take effect long after the fault. It must be judged with the run whose
+        client sent it, because the next run would see a value that nobody wrote.
+        """
+        for host in self.node_ids:
+            wait_for(lambda host=host: not unacknowledged_bytes(self.network, host), LATE_SECONDS)
 
     def is_healthy(self) -> bool:
         with self.network.on("a"):

@@ -14,7 +14,7 @@ import pytest
 from benchmarks.nodes import wait_for
 from tests.installed.site import ROOT
 
-from .firewall import Drop, dropping, open_connections
+from .firewall import Drop, dropping, open_connections, unacknowledged_bytes
 from .network import ADDRESSES, NAMESPACES, SWITCH, Network, isolated_network, run
 
 pytestmark = [pytest.mark.long, pytest.mark.usefixtures("network")]
@@ -81,6 +81,22 @@ def test_open_connection_goes_silent_while_a_new_one_works(
         assert new_server.recv(100) == b"new"
         with pytest.raises(BlockingIOError):  # no data, and no end of the connection
             old_server.recv(100, socket.MSG_DONTWAIT)
+
+
+def test_data_of_a_closed_connection_is_known_to_be_late_until_it_arrives(
+    network: Network, sockets: ExitStack
+) -> None:
+    server = sockets.enter_context(socket_on(network, "b", socket.SOCK_STREAM))
+    server.listen()
+    client = sockets.enter_context(socket_on(network, "c", socket.SOCK_STREAM))
+    client.connect(server.getsockname())
+    accepted = sockets.enter_context(server.accept()[0])
+    with dropping(network, [Drop("c", "b")]):
+        client.sendall(b"late")
+        client.close()
+        assert unacknowledged_bytes(network, "c") >= len(b"late")
+    wait_for(lambda: not unacknowledged_bytes(network, "c"))
+    assert accepted.recv(100, socket.MSG_DONTWAIT) == b"late"
 
 
 def test_namespace_that_makes_a_network_is_not_changed(network: Network) -> None:
