@@ -362,14 +362,17 @@ def test_preview_tells_old_and_new_and_stores_nothing_until_it_is_confirmed(edit
     ("typed", "expected"),
     [
         ({}, "In force at once."),
-        ({"apply_at": "2101-01-01T12:00"}, "20 now 30 from 2101-01-01 12:00"),
+        ({"apply_at": "2101-01-01T12:00"}, "20 now 30 from Saturday 2101-01-01 12:00"),
         (
             {"expires_at": "2101-01-01T13:00"},
-            "30 now 20 from 2101-01-01 13:00",
+            "30 now 20 from Saturday 2101-01-01 13:00",
         ),
         (
             {"apply_at": "2101-01-01T12:00", "expires_at": "2101-01-02T12:00", "OPEN": None},
-            "LIMIT 20 now 30 from 2101-01-01 12:00 20 from 2101-01-02 12:00 OPEN on now",
+            (
+                "LIMIT 20 now 30 from Saturday 2101-01-01 12:00 20 from Sunday 2101-01-02 12:00 "
+                "OPEN on now"
+            ),
         ),
     ],
 )

@@ -120,10 +120,12 @@ def test_condition_that_looks_like_a_sentence_stays_as_it_is():
 
 def test_history_translates_what_a_button_wrote_in_any_language(history_in_german):
     steps = [("staff", "1h"), ("10 %", "1h"), ("50 %", "1h")]
-    rollouts.start("FEE", 6, steps, guard=False)
+    with translation.override("en"):
+        rollouts.start("FEE", 6, steps, guard=False)
     with translation.override("ja"):
         rollouts.next_step("FEE")
-    rollouts.next_step("FEE", comment="Looks fine.")
+    with translation.override("en"):
+        rollouts.next_step("FEE", comment="Looks fine.")
     with translation.override("fr"):
         rollouts.pause("FEE")
 
@@ -145,7 +147,8 @@ def test_comment_of_a_rule_edit_during_a_rollout_is_shown_as_typed(history_in_ge
 
 def test_history_translates_an_early_end(history_in_german):
     index = config.set("FEE", 6, expires_at=timezone.now() + timedelta(days=1))
-    propose_plan(lambda: plan_end(index), {"comment": "Sold out"})
+    with translation.override("en"):
+        propose_plan(lambda: plan_end(index), {"comment": "Sold out"})
     config.set("FEE", 7, comment="Ended early. Typed")
 
     page = history_in_german()
@@ -156,7 +159,7 @@ def test_history_translates_an_early_end(history_in_german):
 def test_request_for_a_step_is_translated(history_in_german, settings, admin_user):
     rollouts.start("FEE", 6, [("10 %", "1h")])
     settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"FEE": Setting(5, approval=True)}}
-    with pytest.raises(AwaitingApprovalError):
+    with translation.override("en"), pytest.raises(AwaitingApprovalError):
         rollouts.next_step("FEE", user=admin_user, comment="Looks fine.")
 
     assert "Rollout abgeschlossen. Looks fine." in history_in_german()
