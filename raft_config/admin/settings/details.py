@@ -25,7 +25,7 @@ from ...schema import Conditional, Setting, display, display_text, for_everybody
 from ...schema.conditions.localized import phrase
 from ...state_machine import ChangeRequest, Value
 from ...writing.forecasting.missing_names import missing_names
-from ..changes import Author, author_of_change, value_display
+from ..changes import Author, author_of, author_of_change, value_display
 from ..problems import not_found
 from .failed_requests import FailedRequest, failed_requests
 
@@ -66,7 +66,12 @@ class SettingDetails:
 
     @property
     def author(self) -> Author | None:
-        return author_of_change(self.last) if self.last else None
+        return author_of(self.last.note) if self.last else None
+
+    @cached_property
+    def last_comment(self) -> str:
+        """The last change's comment, translated. This may query, so the list does not show it."""
+        return author_of_change(self.last).comment if self.last else ""
 
     @cached_property
     def is_fixed(self) -> bool:
