@@ -23,7 +23,7 @@ from ..exceptions import RaftConfigError, StaleRequestError
 from ..models import Change, ScheduledChange, StoredValue
 from ..schema import label_of, labels_of, setting_of
 from ..state_machine import Origin, is_internal
-from ..templatetags.raft_config_admin import whole_dates
+from ..templatetags.raft_config import raft_dates
 from ..writing.admitting import gate
 from ..writing.answering.outcomes import Outcome, Writable, earlier_outcome, write
 from ..writing.answering.replay import Replay
@@ -227,14 +227,14 @@ class SavingView:
         changes = effects.summary(max_words=MAX_WORDS - len(other_words))
         # A value may end with a full stop of its own.
         message = f"{text % changes.removesuffix('.')} {effect}".strip()
-        message = whole_dates(message)
+        message = raft_dates(message)
         messages.success(self.request, _with_link(message, url, link_label, is_undo=True))
 
     def _report_cancelled(self, outcome: Outcome, *, was_scheduled: bool) -> None:
         """Report that a scheduled change, or else the end of a temporary value, was cancelled."""
         for consequence in outcome.consequences:
             if consequence.kind is ConsequenceKind.STILL_SCHEDULED:
-                messages.warning(self.request, whole_dates(consequence.text))
+                messages.warning(self.request, raft_dates(consequence.text))
         url = self.undo_url(outcome)
         if was_scheduled:
             text = _("Cancelled the scheduled change of %s.")
@@ -253,7 +253,7 @@ class SavingView:
         times = outcome.apply_at, outcome.expires_at
         effects = EffectsInWords(outcome.differences, outcome.consequences, times)
         for warning in effects.warning_consequences:
-            text = whole_dates(warning.text)
+            text = raft_dates(warning.text)
             if warning.earlier_schedule_id:
                 url = self._cancel_url(warning.earlier_schedule_id)
                 text = _with_link(text, url, _("Cancel the earlier change"))

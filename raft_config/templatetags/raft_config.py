@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import re
 from functools import cache
 from importlib import import_module
 from types import ModuleType
@@ -10,6 +11,8 @@ from typing import Any, Final
 
 from django import template
 from django.template.base import FilterExpression, NodeList, Parser, Token
+from django.utils.html import escape
+from django.utils.safestring import SafeString
 
 from ..conf.problem_log import OngoingProblems
 from ..live import config
@@ -19,6 +22,7 @@ logger = logging.getLogger("raft_config")
 register = template.Library()
 
 _logged: Final = OngoingProblems()
+_DATE: Final = r"\d{4}-\d\d-\d\d(?: \d\d:\d\d)?"
 
 
 @register.simple_tag
@@ -82,3 +86,15 @@ def _request_from(context: template.Context) -> Any:
     if current_visitor.get() is not None:
         return None
     return getattr(context, "request", None)
+
+
+@register.filter
+def raft_dates(text: str) -> str:
+    """Internal, for the admin: keep each date in a plain text on one line.
+
+    Browsers would break it at a hyphen. Special hyphens prevent that too, but a date that is copied
+    from the page must stay valid.
+    """
+    if isinstance(text, SafeString) or not re.search(_DATE, str(text)):
+        return text
+    return SafeString(re.sub(_DATE, r'<span class="raft-date">\g<0></span>', escape(text)))

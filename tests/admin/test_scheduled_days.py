@@ -13,7 +13,7 @@ from raft_config import Setting, config
 from raft_config.admin.settings.rollout_section import timeline_steps
 from raft_config.admin.times import period_in_words, with_weekday
 from raft_config.approvals import requests, without_approval
-from raft_config.templatetags.raft_config_admin import whole_dates
+from raft_config.templatetags.raft_config import raft_dates
 from raft_config.writing.admitting.gate import WITHOUT_APPROVAL
 
 from .conftest import LIMIT, LIST, SCHEDULES, text_of
@@ -52,9 +52,9 @@ def test_both_ends_of_a_period_and_the_steps_of_a_rollout_have_their_weekday():
 
 
 def test_marking_a_date_escapes_plain_text_and_leaves_html_alone():
-    assert whole_dates("<b> 2100-03-26") == '&lt;b&gt; <span class="raft-date">2100-03-26</span>'
+    assert raft_dates("<b> 2100-03-26") == '&lt;b&gt; <span class="raft-date">2100-03-26</span>'
     link = SafeString('<a href="2100-03-26.pdf">')
-    assert whole_dates(link) == link
+    assert raft_dates(link) == link
 
 
 def test_scheduled_emergency_is_marked_in_the_language_of_the_reader(editor, settings):

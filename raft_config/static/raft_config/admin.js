@@ -144,7 +144,7 @@ async function fetchText(type, url, options) {
   }
 }
 
-/* Like the filter whole_dates: the parts of a text, with each date in an element that does not wrap. */
+/* Like the filter raft_dates: the parts of a text, with each date in an element that does not wrap. */
 function withWholeDates(text) {
   const parts = text.split(/(\d{4}-\d\d-\d\d(?: \d\d:\d\d)?)/);
   const asDate = (part) => Object.assign(document.createElement("span"), { className: "raft-date", textContent: part });
