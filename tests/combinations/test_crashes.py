@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 
+from . import crashes
 from .crashes import CrashSteps, FailoverSteps
 from .fuse import AFTER_APPLY, AFTER_COMMIT, ASKED, BEFORE_COMMIT, LEADER
 from .nodes import Project
@@ -22,38 +23,55 @@ Step = tuple[Any, ...]
 INTERFACES = ("python", "api", "cli", "admin")
 
 
-def every_feature(interface: str, victim: str, moment: str) -> list[Step]:
-    """Each feature acts once, and meets a crash."""
-    crash = ("crash", victim, 1, moment)
-    crash_of_leader = ("crash", LEADER, 1, moment)  # nobody asks for timed work
+def every_feature(interface: str, moment: str) -> list[Step]:
+    """Each feature acts once, and the leader dies meanwhile."""
+    crash = ("crash", LEADER, 1, moment)
     return [
         # an upload: its content, and then the change that refers to it
-        *(crash, ("set", interface, 0, ["logo"], AT_ONCE)),
-        *(("crash", victim, 2, moment), ("set", interface, 1, ["logo", "token"], AT_ONCE)),
+        crash,
+        ("set", interface, 0, ["logo"], AT_ONCE),
+        ("crash", LEADER, 2, moment),
+        ("set", interface, 1, ["logo", "token"], AT_ONCE),
         # a temporary value is scheduled, edited, begins and ends
-        *(crash, ("set", interface, 2, ["limit"], (1, 1))),
-        *(crash, ("edit_plan", interface, 0, 0)),
-        *(crash_of_leader, ("time_passes",)),
-        *(crash_of_leader, ("time_passes",)),
+        crash,
+        ("set", interface, 2, ["limit"], (1, 1)),
+        crash,
+        ("edit_plan", interface, 0, 0),
+        crash,
+        ("time_passes",),
+        crash,
+        ("time_passes",),
         # one is ended early, and a scheduled change is cancelled
         ("set", interface, 0, ["limit"], TEMPORARILY),
-        *(crash, ("end_now", interface, 1)),
+        crash,
+        ("end_now", interface, 1),
         ("set", interface, 0, ["note"], LATER),
-        *(crash, ("cancel", interface, 2, 0)),
+        crash,
+        ("cancel", interface, 2, 0),
         # an approval, and its undo
-        *(crash, ("request", interface, 0, ["note"], AT_ONCE)),
-        *(crash, ("answer", interface, 1, 0, "approve")),
-        *(crash, ("go_back", interface, 2, "revert", 0)),
+        crash,
+        ("request", interface, 0, ["note"], AT_ONCE),
+        crash,
+        ("answer", interface, 1, 0, "approve"),
+        crash,
+        ("go_back", interface, 2, "revert", 0),
         # a roll-out: one step by hand, and one when its time is over
-        *(crash, ("roll_out", interface, 0, "flag", False)),
-        *(crash, ("move_rollout", interface, 1, 0, "next")),
-        *(crash_of_leader, ("time_passes",)),
+        crash,
+        ("roll_out", interface, 0, "flag", False),
+        crash,
+        ("move_rollout", interface, 1, 0, "next"),
+        crash,
+        ("time_passes",),
         # the rest
         ("export", interface, 0),
-        *(crash, ("switch", interface, 2, "flag")),
-        *(crash, ("reset", interface, 0, ["flag"], None)),
-        *(crash, ("import_file", interface, 1, 0, False)),
-        *(crash, ("sell", 2)),
+        crash,
+        ("switch", interface, 2, "flag"),
+        crash,
+        ("reset", interface, 0, ["flag"], None),
+        crash,
+        ("import_file", interface, 1, 0, False),
+        crash,
+        ("sell", 2),
     ]
 
 
@@ -88,7 +106,7 @@ def search(project: Project, kind: type[CrashSteps], seed: int, length: int) -> 
 @pytest.mark.parametrize("moment", [BEFORE_COMMIT, AFTER_COMMIT])
 @pytest.mark.parametrize("interface", INTERFACES)
 def test_each_feature_survives_a_crash(project, interface, moment):  # noqa: F811
-    story = every_feature(interface, LEADER, moment)
+    story = every_feature(interface, moment)
 
     steps = follow(project, story, CrashSteps)
 
@@ -103,7 +121,7 @@ def test_nodes_agree_with_the_model_through_crashes(project):  # noqa: F811
 
 @pytest.mark.parametrize("interface", INTERFACES)
 def test_each_feature_survives_a_failover(project, interface):  # noqa: F811
-    story = every_feature(interface, LEADER, AFTER_APPLY)
+    story = every_feature(interface, AFTER_APPLY)
 
     steps = follow(project, story, FailoverSteps)
 
@@ -114,6 +132,17 @@ def test_three_voters_agree_with_the_model_through_failovers(project):  # noqa: 
     steps = search(project, FailoverSteps, seed=2, length=50)
 
     assert steps.failovers >= 5
+
+
+@pytest.mark.parametrize(
+    ("period", "failure"), [(AT_ONCE, "was made twice"), (LATER, "is scheduled twice")]
+)
+def test_retry_without_a_request_id_is_caught(project, monkeypatch, period, failure):  # noqa: F811
+    monkeypatch.setattr(crashes, "REPEATED_WITH_ID", ())
+    story = [("crash", LEADER, 1, AFTER_COMMIT), ("set", "python", 0, ["limit"], period)]
+
+    with pytest.raises(AssertionError, match=failure):
+        follow(project, story, CrashSteps)
 
 
 PLANTED_BUGS = {
