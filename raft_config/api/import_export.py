@@ -74,7 +74,7 @@ class ImportView(WritingView):
         "import", answers.ImportedSerializer, query=inputs.ImportQuery, body=answers.FileSerializer
     )
     def post(self, request: Request) -> Response:
-        """Set what the file says as one entry; with `prune`, reset what is set and not in it."""
+        """Set what the file says as one change; with `prune`, reset what is set and not in it."""
         prune = self.query.get("prune", False)
         content = parsing.parse_body(request)
         if not self.is_dry_run:

@@ -356,7 +356,8 @@ class Conditional:
 
         config.NEW_CHECKOUT = Conditional(False, {"staff": True, "10 %": True})
 
-    The first condition that holds decides. Without conditions, the value is for everybody.
+    The first condition that holds decides. Without conditions, the value is for everybody. Settings
+    with the same `salt` put the same visitors in their shares.
     """
 
     value: Any
