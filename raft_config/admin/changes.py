@@ -48,7 +48,7 @@ from ..state_machine import (
     is_internal,
 )
 from ..state_machine.state import Plan, Scheduled
-from ..state_machine.switching import changed_text, kept_text
+from ..state_machine.switching import changed_text
 from ..writing.admitting.gate import WITHOUT_APPROVAL
 from ..writing.planning.undo import can_undo_schedule_change, is_too_late_to_undo
 from .differences import HtmlStyle
@@ -461,9 +461,12 @@ def scheduled_rows(stored: Mapping[str, Value], user: Any) -> list[ChangeRow]:
 def _texts_of_running(state: State, end: Scheduled, name: str) -> tuple[str | None, str | None]:
     """The value that returns at `end`, and the temporary one; both with any switch-off."""
     stored = state.text_of(name)
-    returning = changed_text(stored, kept_text(end.values[name]), is_direct=False)
-    temporary = changed_text(stored, kept_text(state.temporary_text(end, name)), is_direct=False)
-    return returning, temporary
+    returning = state_in(name, end.values[name]).value_text
+    temporary = state_in(name, state.temporary_text(end, name)).value_text
+    return (
+        changed_text(stored, returning, is_direct=False),
+        changed_text(stored, temporary, is_direct=False),
+    )
 
 
 def stored_values() -> dict[str, Value]:

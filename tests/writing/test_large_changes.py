@@ -84,7 +84,7 @@ def test_without_an_answer_to_a_part_it_is_certain_that_nothing_was_changed(monk
         return answer
 
     monkeypatch.setattr(delivery, "send", lose)
-    with pytest.raises(delivery.UnavailableError, match="Nothing was changed"):
+    with pytest.raises(delivery.UnavailableError, match="This attempt changed nothing"):
         config.update(TEXTS)
     assert [config[name] for name in TEXTS] == ["", "", ""]
 
