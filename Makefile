@@ -16,7 +16,7 @@ PIP_INSTALL := $(PYTHON) -m pip install -qq --disable-pip-version-check
 
 # These tests cover every branch of core, state_machine and storage. Measuring coverage over the
 # whole suite would take twice as long.
-COVERED_BY := tests/core tests/simulation tests/storage tests/cluster/test_consistency_check.py tests/writing/test_replicate.py
+COVERED_BY := tests/core tests/simulation tests/storage tests/cluster/test_consistency_check.py tests/writing/test_replicate.py tests/writing/test_results.py
 # One order, so that a run can be repeated; pytest by itself draws a new one each time.
 REPEATABLE := --hypothesis-profile quick --randomly-seed=1
 # These folders and files have no quick test, and each worker would import them for nothing.
