@@ -124,6 +124,19 @@ def test_builder_gets_a_list_of_any_length():
     assert clauses == [["user", "is one of", names]]
 
 
+@pytest.mark.parametrize(
+    ("condition", "clauses"),
+    [
+        ('[["user", "is", [""]]]', [["user", "is", [""]]]),  # the builder gets its empty input back
+        ('user is ""', None),
+        ("user is a\N{ZERO WIDTH SPACE}b", None),
+    ],
+)
+def test_condition_that_the_builder_would_garble_is_edited_as_text(condition, clauses):
+    context = ConditionInput().get_context("if-0", condition, None)
+    assert json.loads(context["widget"]["attrs"]["data-raft-clauses"]) == clauses
+
+
 def test_only_a_long_rule_scrolls_in_the_review():
     users = ", ".join(f"user{number}" for number in range(100))
     step = step_to(Conditional(10, {f"user is one of {users}": 1}), before=10)

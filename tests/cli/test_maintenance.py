@@ -171,6 +171,13 @@ def later_value_warnings():
     return [message.msg for message in found if message.id == "raft_config.W064"]
 
 
+def test_former_names_are_not_checked_while_the_declarations_are_wrong(deploy):
+    deploy(NEW=Setting(1, renamed_from="OLD"), OLD=Setting(1))
+    found = run_checks(tags=["raft_config"], databases=["default"])
+    deploy(NEW=Setting(1))  # flushing the test's database needs valid declarations
+    assert [message.id for message in found if message.is_serious()] == ["raft_config.E005"]
+
+
 def test_change_under_a_former_name_after_a_rollback_is_reported_until_it_is_settled(deploy):
     deploy(NEW=Setting(1, renamed_from="OLD"))
     config.NEW = 30

@@ -10,7 +10,7 @@ import pytest
 from asgiref.local import Local
 from asgiref.sync import ThreadSensitiveContext, async_to_sync, sync_to_async
 from django.contrib.auth.backends import ModelBackend
-from django.contrib.auth.middleware import AuthenticationMiddleware
+from django.contrib.auth.middleware import AuthenticationMiddleware, get_user
 from django.contrib.auth.models import AnonymousUser, Group, User
 from django.contrib.sessions.backends.db import SessionStore
 from django.http import HttpResponse
@@ -198,6 +198,16 @@ def test_awaited_or_anonymous_user_needs_no_thread(give_flag, serve, ada, monkey
     assert serve(view, user=ada if name else None) == (True, name)
 
 
+def test_user_that_is_loaded_already_is_not_replaced_by_the_awaited_one(give_flag, serve, ada):
+    async def view(request):
+        user = await sync_to_async(get_user)(request)
+        await request.auser()
+        return config.BETA, get_user(request) is user
+
+    give_flag("staff")
+    assert serve(view, user=ada) == (True, True)
+
+
 class DemotingBackend(ModelBackend):
     def get_user(self, user_id):
         user = super().get_user(user_id)
@@ -360,6 +370,18 @@ def test_context_may_use_the_event_loop(give_flag, serve, server, plan):
 
     give_flag("plan is pro", CONTEXT=lambda _: {"plan": plan()})
     assert serve(view, server=server) == (True, "pro")
+
+
+@pytest.mark.parametrize("error", [AttributeError, RuntimeError])
+def test_context_that_fails_for_another_reason_is_not_called_again(give_flag, serve, error):
+    calls = []
+
+    def context(request):
+        calls.append(request.path)
+        raise error
+
+    give_flag("paid", CONTEXT=context)
+    assert (serve(), calls) == (False, ["/"])
 
 
 def test_view_sees_the_context_variables_that_context_has_set(give_flag, serve):
