@@ -317,6 +317,16 @@ def test_mask_from_the_history_is_stored_with_a_warning(deploy, caplog, origin):
     assert config.KEY == "********"
 
 
+def test_write_with_its_own_origin_logs_nothing_else_about_a_secret(deploy, caplog):
+    deploy(KEY=Setting("", secret=True))
+    config.set("KEY", "first", expires_at=at(1))
+    caplog.clear()
+
+    config.set("KEY", "second", origin="billing")  # it drops the end
+
+    assert caplog.messages == []
+
+
 # -- retries of an edit of a flag's list
 
 

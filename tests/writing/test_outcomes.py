@@ -119,11 +119,7 @@ def test_program_logs_surprises_as_warnings_and_the_rest_as_information(caplog):
     assert logged(lambda: config.set("FEE", 8)) == ["WARNING"]
     planned = save(7, 3)
     assert logged(lambda: made(plan_cancel(planned))) == ["INFO"] * 2
-    assert logged(lambda: in_program(9, 3).propose(origin="a script")) == [
-        "INFO",
-        "WARNING",
-        "INFO",
-    ]
+    assert logged(lambda: in_program(9, 3).propose(origin="a script")) == []
 
 
 def test_a_retry_is_logged(caplog):

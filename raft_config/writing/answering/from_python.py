@@ -11,9 +11,10 @@ from django.utils import translation
 
 from ...exceptions import CommandError
 from ...node.node import get_node
-from ...state_machine import Answer
+from ...schema import declared
+from ...state_machine import Answer, Origin
 from ..building.command_builder import Author
-from ..forecasting.consequences import Effects, muted_warnings
+from ..forecasting.consequences import ConsequenceKind, Effects, muted_warnings
 from ..forecasting.trial import is_node_muted
 from ..sending.delivery import refuse_within_atomic
 from .outcomes import Writable, write
@@ -26,13 +27,29 @@ def write_from_python(
     make_plan: Callable[[], Writable | None], author: Author, *, may_wait: bool = True
 ) -> Answer:
     """`write` for a program. Raises AwaitingApprovalError if the change has become a request."""
-    outcome = write(make_plan, author, _effects_to_log, may_wait=may_wait)
+    describe = _effects_to_log if author.origin == Origin.PYTHON else _secret_warnings_to_log
+    outcome = write(make_plan, author, describe, may_wait=may_wait)
     for consequence in outcome.consequences:
         level = logging.WARNING if consequence.is_warning else logging.INFO
         logger.log(level, "%s", consequence.text)
     if outcome.waiting:
         raise outcome.waiting
     return Answer(outcome.index)
+
+
+def _secret_warnings_to_log(plan: Writable | Replay) -> Effects:
+    """For a caller with its own origin: only the mistakes that a mask would hide from everybody."""
+    if isinstance(plan, Replay):
+        return Effects([], [])
+    settings = declared()
+    if not any(name in settings and settings[name].is_secret for name in plan.names):
+        return Effects([], [])
+    warnings = [
+        consequence
+        for consequence in _effects_to_log(plan).consequences
+        if consequence.kind is ConsequenceKind.DOUBTFUL_SECRET
+    ]
+    return Effects([], warnings)
 
 
 def _effects_to_log(plan: Writable | Replay) -> Effects:
