@@ -129,8 +129,9 @@ def expected_sentences(change: Record) -> Sequence[str]:
     if before.rollout != after.rollout and not is_rule_edit(before, after):
         return (*SENTENCES, ENDED_EARLY)
     comment = change.note.comment
-    says_ended = any(spelling in comment for spelling in _spellings(ENDED_EARLY))
-    if says_ended and replaces_temporary_value(change):  # in this order, to save queries
+    foreign_spellings = set(_spellings(ENDED_EARLY)) - {gettext(ENDED_EARLY)}
+    needs_translation = any(spelling in comment for spelling in foreign_spellings)
+    if needs_translation and replaces_temporary_value(change):  # in this order, to save queries
         return (ENDED_EARLY,)
     return ()
 

@@ -9,7 +9,7 @@ import pytest
 from django.utils import timezone, translation
 
 import raft_config
-from raft_config import Setting, config, proposals, rollouts
+from raft_config import Setting, config, history, proposals, rollouts
 from raft_config.exceptions import AwaitingApprovalError
 from raft_config.history import comments
 from raft_config.history.comments import translate_generated
@@ -154,6 +154,18 @@ def test_history_translates_an_early_end(history_in_german):
     page = history_in_german()
     assert "Vorzeitig beendet. Sold out" in page
     assert "Ended early. Typed" in page
+
+
+@pytest.mark.usefixtures("history_in_german")
+def test_early_end_in_the_language_of_the_reader_costs_no_query(django_assert_num_queries):
+    index = config.set("FEE", 6, expires_at=timezone.now() + timedelta(days=1))
+    proposals.end_now(index)
+    change = history.latest("FEE")["FEE"]
+
+    with django_assert_num_queries(0):
+        expected = comments.expected_sentences(change)
+
+    assert comments.comment_in_words(change.note, "FEE", expected) == "Vorzeitig beendet."
 
 
 def test_request_for_a_step_is_translated(history_in_german, settings, admin_user):
