@@ -93,12 +93,22 @@ class EffectsInWords:
         """The first changes, such as "FEE 4.90 → 5.90"; secrets are masked."""
         names = sorted(self.texts)
         lines = [
-            _line(name, self.replaced[name], self.texts[name], is_temporary=self.is_temporary)
+            _line(name, self.replaced[name], self.texts[name], is_temporary=self._interrupts(name))
             for name in names[:MAX_LINES]
         ]
         if more := len(names[MAX_LINES:]):
             lines.append(ngettext("and %(more)s more", "and %(more)s more", more) % {"more": more})
         return lines
+
+    def _interrupts(self, name: str) -> bool:
+        """Whether the change is temporary, and a roll-out of this setting goes on afterwards."""
+        if not self.is_temporary:
+            return False
+        for consequence in self.consequences:
+            if consequence.name == name and consequence.timeline and consequence.new_span:
+                later_spans = consequence.timeline.after(consequence.new_span)
+                return any(span.state.rollout for span in later_spans)
+        return False
 
     def summary(self, max_words: int) -> str:
         """What changes, in as much detail as fits: both values, the new ones, or only the names."""
@@ -201,7 +211,7 @@ class ChangePreview(EffectsInWords):
         steps = (
             coming_step(name, self.replaced[name], self.texts[name]) for name in self.plan.names
         )
-        return [replace(step, is_temporary=self.is_temporary) for step in steps]
+        return [replace(step, is_temporary=self._interrupts(step.name)) for step in steps]
 
 
 def _line(name: str, old_text: str | None, new_text: str | None, *, is_temporary: bool) -> str:

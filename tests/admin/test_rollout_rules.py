@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import re
+from datetime import timedelta
 
 import pytest
 from django.core.files.uploadedfile import SimpleUploadedFile
+from django.utils import timezone
 
-from raft_config import Conditional, approvals, config, rollouts
+from raft_config import Conditional, approvals, config, proposals, rollouts
 from raft_config.history.states import current_state
 from raft_config.schema import Setting
 
@@ -89,6 +91,7 @@ def test_change_that_would_end_it_says_who_keeps_the_value_and_offers_a_take_bac
 def test_temporary_edit_interrupts_it_after_a_warning(editor):
     review = editor.send(LIMIT, 200, expires_at=moment(days=1), **KEEP_OUT)
     assert "its guard stop until this change ends" in text_of(review)
+    assert "Roll-out interrupted" in text_of(review)
     editor.send_again(review)
     assert result() == ("interrupted", [GERMAN, OUT, ("10 %", 20)])
 
@@ -178,3 +181,46 @@ def test_file_that_is_uploaded_for_an_exception_outlasts_the_take_back(editor, s
     rollouts.take_back("TERMS")
     assert config.TERMS.read() == b"old"
     assert config.context(staff=True).TERMS.read() == b"for staff"
+
+
+# -- a roll-out with an end
+
+
+@pytest.fixture
+def end(_running):
+    rollouts.take_back("LIMIT")
+    tomorrow = timezone.now() + timedelta(days=1)
+    rollouts.start("LIMIT", 20, [("10 %", "1h"), ("50 %", "1h")], expires_at=tomorrow)
+    rollouts.next_step("LIMIT")
+    return tomorrow
+
+
+def end_and_returning_rules():
+    end = current_state("LIMIT").end
+    return end.at, list(end.returns.cases)
+
+
+def test_edit_keeps_the_rollout_and_outlasts_its_end(editor, end):
+    said = text_of(editor.send(LIMIT, **KEEP_OUT))
+
+    assert "keeps its step" in said
+    assert result() == ("running", [GERMAN, OUT, ("50 %", 20)])
+    assert end_and_returning_rules() == (end.timestamp(), [GERMAN, OUT])
+
+
+def test_reviewed_edit_keeps_an_end_that_a_colleague_has_moved(editor, end):
+    review = editor.send(LIMIT, 200, _preview="", **KEEP_OUT)
+    later = end + timedelta(days=1)
+    proposals.edit_schedule(current_state("LIMIT").end.schedule_id, expires_at=later)
+
+    editor.send_again(review)
+
+    assert result() == ("running", [GERMAN, OUT, ("50 %", 20)])
+    assert end_and_returning_rules() == (later.timestamp(), [GERMAN, OUT])
+
+
+def test_review_of_an_edit_that_ends_it_does_not_call_it_interrupted(editor, end):
+    review = text_of(editor.send(LIMIT, 200, expires_at=moment(days=2), **KEEP_OUT))
+
+    assert "This change ends the roll-out" in review
+    assert "interrupted" not in review

@@ -7,9 +7,14 @@ from functools import partial
 import pytest
 from django.contrib.auth.models import User
 
-from raft_config import Conditional, approvals, config, history, proposals, rollouts
+from raft_config import Conditional, approvals, config, flags, history, proposals, rollouts
 from raft_config.conf import get_config
-from raft_config.exceptions import AwaitingApprovalError, ConflictError
+from raft_config.exceptions import (
+    AwaitingApprovalError,
+    ConflictError,
+    InvalidCommandError,
+    StaleRequestError,
+)
 from raft_config.notify.messages import Message
 from raft_config.rollouts import changes
 from raft_config.schema import Setting
@@ -191,6 +196,29 @@ def test_approved_step_keeps_the_end(deploy):
     assert (state()[1], timeline()) == ("Running. Step 2 of 2: 50 %.", UNTIL_ITS_END)
 
 
+@pytest.mark.parametrize("is_last_step", [False, True])
+def test_requested_step_is_out_of_date_once_the_rollout_is_kept_for_good(deploy, is_last_step):
+    start()
+    if is_last_step:
+        rollouts.next_step("FEE")
+    deploy(FEE=Setting(5, approval=True))
+    ada, bob = (User.objects.create_superuser(name) for name in ("ada", "bob"))
+    with pytest.raises(AwaitingApprovalError) as step:
+        rollouts.next_step("FEE", user=ada, comment="Why not")
+    with pytest.raises(AwaitingApprovalError) as keeping:
+        proposals.keep_for_good(end_id(), user=ada, comment="It works")
+
+    approvals.approve(keeping.value.number, user=bob)
+    with pytest.raises(AwaitingApprovalError) as later_sale:
+        config.set("FEE", 20, expires_at=at(2), user=ada, comment="A sale")
+
+    approvable = approvals.requests.waiting_for(bob, approvals.open_requests())
+    assert [request.number for request in approvable] == [later_sale.value.number]
+    with pytest.raises(StaleRequestError, match="out of date"):
+        approvals.approve(step.value.number, user=bob)
+    assert history.scheduled() == []
+
+
 def test_end_can_be_moved_while_the_rollout_goes_on():
     start()
     rollout = rollouts.status("FEE").rollout
@@ -301,3 +329,94 @@ def test_its_end_does_not_leave_another_rollout_unsupervised(wait):
     marker = machine.values([ROLLOUTS])[ROLLOUTS]
     Supervisor().poll()
     assert machine.values([ROLLOUTS])[ROLLOUTS] == marker  # it is written only once
+
+
+# -- edits of a flag's list
+
+ADA = ("user is ada", True)
+BOTH = ("user is one of ada, bob", True)
+SHARE = ("50 %", True)
+
+
+@pytest.fixture
+def beta(deploy):
+    """A flag that ada has, and that is at the second step of a roll-out with an end."""
+    User.objects.create_user("ada")
+    User.objects.create_user("bob")
+    deploy(BETA=Setting(False))
+    config.BETA = Conditional(False, [ADA])
+    start("BETA", True)
+    rollouts.next_step("BETA")
+
+
+def rules_and_ends(name="BETA"):
+    return [(list(span.state.cases), span.end) for span in history.timeline(name).spans]
+
+
+def until_the_end(rules, afterwards):
+    return [(rules, at(9).timestamp()), (afterwards, None)]
+
+
+@pytest.mark.parametrize(
+    ("edit", "user", "listed"),
+    [(flags.add_to_flag, "bob", [BOTH]), (flags.remove_from_flag, "ada", [])],
+)
+def test_list_edit_keeps_the_rollout_and_outlasts_its_end(beta, caplog, edit, user, listed):
+    assert edit("BETA", "user", user)
+
+    assert state("BETA") == ("running", "Running. Step 2 of 2: 50 %.")
+    assert rules_and_ends() == until_the_end([*listed, SHARE], listed)
+    assert caplog.messages == []
+
+
+@pytest.mark.parametrize("action", [rollouts.pause, rollouts.next_step, rollouts.take_back])
+def test_list_edit_outlasts_a_later_action(beta, wait, action):
+    flags.add_to_flag("BETA", "user", "bob")
+    action("BETA")
+
+    wait(9)
+
+    assert (config.BETA, rules_and_ends()) == (False, [([BOTH], None)])
+
+
+def test_list_of_a_flag_that_had_its_default_can_be_edited_twice(deploy, wait):
+    deploy(BETA=Setting(False))
+    start("BETA", True)
+    flags.add_to_flag("BETA", "user", "ada")
+    flags.add_to_flag("BETA", "user", "bob")
+
+    wait(9)
+
+    assert (state("BETA"), rules_and_ends()) == (EXPIRED, [([BOTH], None)])
+
+
+def test_undo_of_a_list_edit_also_undoes_it_after_the_end(beta):
+    flags.add_to_flag("BETA", "user", "bob")
+    made(plan_undo(history.latest("BETA")["BETA"].index))
+    assert rules_and_ends() == until_the_end([ADA, SHARE], [ADA])
+
+
+def test_list_can_be_edited_while_the_flag_is_switched_off(beta):
+    config.switch_off("BETA")
+    flags.add_to_flag("BETA", "user", "bob")
+    assert not config.context(user="bob").BETA
+    config.resume("BETA")
+    assert rules_and_ends() == until_the_end([BOTH, SHARE], [BOTH])
+
+
+def test_list_can_be_edited_after_a_rename(beta, deploy):
+    deploy(BETA=None, PREVIEW=Setting(False, renamed_from="BETA"))
+    flags.add_to_flag("PREVIEW", "user", "bob")
+    assert rules_and_ends("PREVIEW") == until_the_end([BOTH, SHARE], [BOTH])
+
+
+def test_list_edit_does_not_overwrite_another_value_that_follows_the_end(deploy, wait):
+    deploy(BETA=Setting(False))
+    start("BETA", True, apply_at=at(1))
+    config.BETA = Conditional(False, [ADA])
+    wait(1)
+
+    with pytest.raises(InvalidCommandError, match="has a temporary value"):
+        flags.add_to_flag("BETA", "user", "bob")
+
+    assert rules_and_ends() == until_the_end([("10 %", True)], [ADA])

@@ -135,8 +135,9 @@ class SettingPage(Editor):
 
     def _plan(self) -> tuple[ChangePlan, Period]:
         plan, period = super()._plan()
-        if plan.values and not any(period):
-            plan = self._plan_within_rollout() or plan
+        keeps_times = period == self.form.preset_period
+        if plan.values and keeps_times and (edit := self._plan_within_rollout()):
+            return edit, Period(expires_at=edit.expires_at)
         return plan, period
 
     def _plan_within_rollout(self) -> ChangePlan | None:
@@ -159,10 +160,10 @@ class SettingPage(Editor):
         return current.plan(other_rules, seen.absorbed)
 
     def _is_reviewed(self, preview: ChangePreview, *, has_question: bool) -> bool:
-        """An edit of the other rules stops a roll-out if it has a period. Say so before saving."""
+        """An edit of the other rules stops a roll-out if it has new times. Say so first."""
         form = self.form
         edits_other_rules = isinstance(form, ConditionsForm) and form.other_rules is not None
-        stops_rollout = edits_other_rules and any(preview.period)
+        stops_rollout = edits_other_rules and any(preview.period) and not preview.plan.rollouts
         return super()._is_reviewed(preview, has_question=has_question or stops_rollout)
 
     def _conflict(self, new_conflicts: Collection[str] = ()) -> HttpResponseBase:

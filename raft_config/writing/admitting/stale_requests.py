@@ -8,8 +8,9 @@ from django.utils.translation import gettext as _
 
 from ... import history
 from ...live.cache import latest
+from ...live.setting_state import setting_state_of
 from ...schema import declared, label_of
-from ...state_machine import CancelSchedule, ChangeRequest
+from ...state_machine import CancelSchedule, ChangeRequest, Command
 
 
 def outdated_among(requests: Sequence[ChangeRequest]) -> dict[int, str]:
@@ -25,6 +26,7 @@ def outdated_among(requests: Sequence[ChangeRequest]) -> dict[int, str]:
     scheduled_ids = set()
     if any(_removed_by(request) for request in requests):
         scheduled_ids = {row.schedule_id for row in history.scheduled()}
+    with_removed_end = _with_removed_end(requests)
 
     def reason(request: ChangeRequest) -> str:
         if not request.is_readable:
@@ -41,7 +43,7 @@ def outdated_among(requests: Sequence[ChangeRequest]) -> dict[int, str]:
             if set_at > request.number or (oldest > request.number and not set_at):
                 text = _("The history no longer shows whether %s was changed since.")
                 return text % label_of(name)
-        if not scheduled_ids.issuperset(_removed_by(request)):
+        if request.number in with_removed_end or not scheduled_ids.issuperset(_removed_by(request)):
             return _("The scheduled change has since been applied or cancelled.")
         return ""
 
@@ -52,3 +54,32 @@ def _removed_by(request: ChangeRequest) -> tuple[int, ...]:
     """The ids of the scheduled changes that the request cancels or replaces."""
     command = request.command
     return (command.schedule_id,) if isinstance(command, CancelSchedule) else command.replaces
+
+
+def _with_removed_end(requests: Sequence[ChangeRequest]) -> set[int]:
+    """The numbers of the requests that would bring back the end of a roll-out.
+
+    Each step repeats the roll-out's end. If the roll-out has been kept for good since, that end
+    would restore the step before. Keeping changes no value, so the other checks do not see it.
+    """
+    stored = latest().stored
+    requested = []
+    for request in filter(_is_temporary_from_now, requests):
+        for name in request.names:
+            state = setting_state_of(name, stored)
+            if state.rollout:
+                requested.append((request.number, state))
+    if not requested:
+        return set()
+
+    names = {state.name for _number, state in requested}
+    first_number = min(number for number, _state in requested)
+    plans = history.plans(names=names, after_index=first_number)
+    cancelled_at = {plan.schedule_id: plan.index for plan in plans if plan.is_cancelled}
+    # The id of an end is the index of its value.
+    return {number for number, state in requested if cancelled_at.get(state.index, 0) > number}
+
+
+def _is_temporary_from_now(request: ChangeRequest) -> bool:
+    command = request.command
+    return isinstance(command, Command) and bool(command.expires_at) and not command.apply_at

@@ -128,9 +128,10 @@ def _plan_list_edit(
     if not adds:
         edited = plan.values.get(state.name, _as_conditional(state))
         _refuse_if_still_listed(state.name, edited, attribute, values)
-    is_undone = any(_undoes(later, attribute, values, adds=adds) for later in _later_values(state))
+    later_values = _later_values(state, plan)
+    is_undone = any(_undoes(later, attribute, values, adds=adds) for later in later_values)
     if not plan.is_empty:
-        _refuse_if_not_lasting(state, is_undone=is_undone)
+        _refuse_if_not_lasting(state, plan, is_undone=is_undone)
         return ListEdit(plan, attribute, values, adds)
     if is_undone:
         problem = "The list of %s needs no edit now, but a scheduled change will alter that."
@@ -188,9 +189,11 @@ def _as_conditional(state: SettingState) -> Conditional:
     return state.conditional or Conditional(state.value)
 
 
-def _later_values(state: SettingState) -> list[Conditional]:
+def _later_values(state: SettingState, plan: ChangePlan) -> list[Conditional]:
     """The values that temporary values will restore, and those that scheduled changes will set."""
-    returning = [end.returns for _temporary, end in state.running]
+    returning = []
+    if not plan.returns:  # otherwise the plan makes its edit in the returning value too
+        returning = [end.returns for _temporary, end in state.running]
     scheduled = [change.sets for change in state.planned]
     return [_as_conditional(later) for later in (*returning, *scheduled)]
 
@@ -209,8 +212,8 @@ def _lacks_edit(flag: Conditional, attribute: str, values: Sequence[Any], *, add
     return bool(_listed_values(flag, attribute, values))
 
 
-def _refuse_if_not_lasting(state: SettingState, *, is_undone: bool) -> None:
-    if state.end:  # a change would make the temporary value permanent
+def _refuse_if_not_lasting(state: SettingState, plan: ChangePlan, *, is_undone: bool) -> None:
+    if state.end and not plan.expires_at:  # the plan would make the temporary value permanent
         problem = noop("%(name)s has a temporary value. Change its list after that has ended.")
         raise InvalidCommandError(problem, name=state.name)
     if is_undone:

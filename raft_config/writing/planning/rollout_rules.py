@@ -5,7 +5,7 @@
     10 %: on
 
 The edit is stored with the same roll-out, so the step and the guard's counts stay. It is also made
-in the value that a take-back restores.
+in the value that a take-back restores. If the roll-out has an end, the same value returns then.
 """
 
 from __future__ import annotations
@@ -13,8 +13,10 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
+from datetime import timezone
 from typing import Any, Final
 
+from ..._time import datetime_at
 from ...conf import get_config
 from ...exceptions import InvalidCommandError, noop
 from ...live.attribute_checks import check_attributes
@@ -50,9 +52,11 @@ class RolloutRules:
 
     @classmethod
     def of(cls, state: SettingState) -> RolloutRules | None:
-        """None unless the setting has a roll-out, and its value is readable and permanent."""
+        """None unless the setting has a roll-out, and its other rules can be edited."""
         rollout = state.rollout
-        if rollout is None or state.conditional is None or state.end:
+        if rollout is None or state.conditional is None:
+            return None
+        if not _can_keep_end(state, rollout):
             return None
         new_value = state_in(state.name, rollout.value).value
         steps = {step.condition for step in rollout.steps[: rollout.step + 1]}
@@ -102,7 +106,24 @@ class RolloutRules:
         rollout = replace(self.rollout, before=encoded({name: restored})[name])
         check_steps(name, rollout, edited, self.new_value)
         expected = {name: self.state.index}
-        return ChangePlan({name: edited}, expected=expected, rollouts={name: rollout})
+        plan = ChangePlan({name: edited}, expected=expected, rollouts={name: rollout})
+        if end := self.state.end:
+            expires_at = datetime_at(end.at, timezone.utc)
+            plan = replace(plan, expires_at=expires_at, returns={name: (rollout.before, 0)})
+        return plan
+
+
+def _can_keep_end(state: SettingState, rollout: Rollout) -> bool:
+    """Whether the roll-out has no end, or one that restores the value from before it for good.
+
+    Any other value belongs to another change, which an edit of the rules must not overwrite.
+    """
+    if state.end is None:
+        return True
+    returning = state.end.returns
+    if returning.end or state.is_temporary_while_off:
+        return False
+    return returning.has_value_of(state_in(state.name, rollout.before))
 
 
 def check_steps(name: str, rollout: Rollout, present: Conditional, new_value: Any) -> None:
