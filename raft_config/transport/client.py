@@ -291,7 +291,14 @@ def _read(url: str, response: Response, limit: int) -> bytes:
         raise PeerUnavailableError(f"{url} broke off its reply: {error}") from error
     if len(content) > limit:
         raise UnusableAnswerError(f"{url} answers with more than {limit} bytes.")
+    # If the peer dies within its headers, http.client takes what has arrived for a whole reply.
+    if not content and response.status_code == HTTPStatus.OK and not _has_length(response):
+        raise PeerUnavailableError(f"{url} broke off its reply: it ends within the headers.")
     return bytes(content)
+
+
+def _has_length(response: Response) -> bool:
+    return "Content-Length" in response.headers or "Transfer-Encoding" in response.headers
 
 
 def _unsigned_error(

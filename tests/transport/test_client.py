@@ -312,6 +312,12 @@ def break_off_at_once(handler):
     handler.connection.shutdown(socket.SHUT_RDWR)
 
 
+def break_off_in_the_headers(handler):
+    """Django's own server sends these lines one by one."""
+    handler.wfile.write(b"HTTP/1.1 200 OK\r\nServer: WSGIServer/0.2\r\n")
+    handler.connection.shutdown(socket.SHUT_RDWR)
+
+
 def break_off_in_the_body(handler):
     handler.wfile.write(b"HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n{")
     handler.connection.shutdown(socket.SHUT_RDWR)
@@ -329,7 +335,13 @@ def answer_in_no_http(handler):
 
 @pytest.mark.parametrize(
     "answer",
-    [break_off_at_once, break_off_in_the_body, break_off_in_a_chunk, answer_in_no_http],
+    [
+        break_off_at_once,
+        break_off_in_the_headers,
+        break_off_in_the_body,
+        break_off_in_a_chunk,
+        answer_in_no_http,
+    ],
 )
 def test_peer_that_breaks_the_connection_may_have_received_the_request(transport, answer):
     with pytest.raises(PeerUnavailableError) as raised:
@@ -481,6 +493,24 @@ def test_a_changed_body_or_status_is_not_used(transport):
     for changed in (answer(200, lambda body: body + b" "), answer(201, lambda body: body)):
         with pytest.raises(UnusableAnswerError):
             send(transport, changed)
+
+
+@pytest.mark.parametrize(
+    ("reply", "advice"),
+    [
+        (b"200 OK\r\nContent-Length: 0\r\n\r\n", "what is listening"),
+        (b"200 OK\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n", "what is listening"),
+        (b"200 OK\r\n\r\nIt works", "what is listening"),
+        (b"301 Moved\r\nLocation: /\r\n\r\n", "It redirects"),
+    ],
+)
+def test_short_reply_of_another_server_is_not_taken_for_a_broken_one(transport, reply, advice):
+    def answer(handler):
+        handler.wfile.write(b"HTTP/1.1 " + reply)
+        handler.close_connection = True
+
+    with pytest.raises(PeerRejectedError, match=advice):
+        send(transport, answer)
 
 
 def endless(handler):
