@@ -30,6 +30,9 @@ ROOT_PAGES: Final = {
 UNLISTED_PAGES: Final = ("upgrading-a-checkout.md",)
 """Pages that few readers need. A link leads to them, but the navigation does not."""
 
+TRANSCRIPTS: Final = "tests/transcripts/raft"
+"""Text files that pages may link to. The site offers them as downloads."""
+
 LINK: Final = re.compile(r"\]\((?:\.\./|docs/)?([^)#:\s]+)(#[^)]*)?\)")
 TABLE_ROW: Final = re.compile(r"^\| (.+?) \| (\[.+) \|$", re.MULTILINE)
 
@@ -58,6 +61,9 @@ def build(site: Path, root: Path = ROOT) -> int:
 
 def _copy_pages(root: Path, sources: Path) -> None:
     shutil.copytree(root / "docs", sources)
+    shutil.copytree(
+        ROOT / TRANSCRIPTS, sources / TRANSCRIPTS, ignore=shutil.ignore_patterns("*.md")
+    )
     for name, name_in_site in ROOT_PAGES.items():
         shutil.copy(root / name, sources / name_in_site)
     for page in sources.glob("*.md"):
