@@ -344,6 +344,17 @@ def test_rules_that_a_client_reads_and_sends_back_are_kept_or_refused(editor):
     assert all_stored(RULES) == RULES
 
 
+def test_unknown_part_of_a_rule_is_not_taken_from_an_outdated_page(editor):
+    store(RULES)
+    url = f"{EDIT}?name=FIELD_OF_RULE"
+    form = editor.form(url)
+    config.FIELD_OF_RULE = Conditional("bank")
+
+    page = editor.post(url, form | {"then-0": "cash"}, 200)
+
+    assert "Reload this page" in text_of(page)
+
+
 def test_new_input_is_still_validated(editor):
     store(RULES)
     for rules in ({"staff": "wallet"}, {NEW_COMPARISON: "cash"}):
