@@ -219,6 +219,17 @@ def test_reviewed_edit_keeps_an_end_that_a_colleague_has_moved(editor, end):
     assert end_and_returning_rules() == (later.timestamp(), [GERMAN, OUT])
 
 
+def test_edit_does_not_bring_back_an_end_that_a_colleague_has_removed(editor, end):
+    form = changed(editor.form(LIMIT), **KEEP_OUT)
+    proposals.keep_for_good(current_state("LIMIT").end.schedule_id)
+
+    said = editor.text(editor.post(LIMIT, form).url)
+
+    assert "keeps its step" in said
+    assert "The present value ends" not in said
+    assert current_state("LIMIT").end is None
+
+
 def test_review_of_an_edit_that_ends_it_does_not_call_it_interrupted(editor, end):
     review = text_of(editor.send(LIMIT, 200, expires_at=moment(days=2), **KEEP_OUT))
 

@@ -20,6 +20,7 @@ from raft_config.rollouts import changes
 from raft_config.schema import Setting
 from raft_config.state_machine import ROLLOUTS
 from raft_config.storage.state_machine import DatabaseMachine
+from raft_config.writing.planning import rollout_rules
 from raft_config.writing.planning.reverts import plan_restore
 from raft_config.writing.planning.undo import plan_undo
 from raft_config.writing.sending import delivery
@@ -420,3 +421,15 @@ def test_list_edit_does_not_overwrite_another_value_that_follows_the_end(deploy,
         flags.add_to_flag("BETA", "user", "bob")
 
     assert rules_and_ends() == until_the_end([("10 %", True)], [ADA])
+
+
+def test_list_edits_cannot_fill_the_schedule(beta, monkeypatch):
+    monkeypatch.setattr(rollout_rules, "MAX_ENDS", 3)
+    config.set("FEE", 20, expires_at=at(12))  # this end does not count
+    flags.add_to_flag("BETA", "user", "bob")
+
+    with pytest.raises(InvalidCommandError, match="BETA has had 3 temporary changes"):
+        flags.remove_from_flag("BETA", "user", "bob")
+
+    proposals.keep_for_good(rollouts.pause("BETA"))
+    assert flags.remove_from_flag("BETA", "user", "bob")

@@ -303,7 +303,8 @@ class Editor(SavingView):
 
     def _present_value_ends(self, preview: EffectsInWords) -> str:
         """Say which value returns, if the user has only entered an end for the current value."""
-        if not self.form.period.expires_at or preview.is_temporary or len(preview.texts) != 1:
+        has_new_end = self.form.has_new_times and self.form.period.expires_at
+        if not has_new_end or preview.is_temporary or len(preview.texts) != 1:
             return ""
         ((name, text),) = preview.texts.items()
         return _("The present value ends, and %s returns.") % quoted(name, text)

@@ -19,6 +19,7 @@ from typing import Any, Final
 from ..._time import datetime_at
 from ...conf import get_config
 from ...exceptions import InvalidCommandError, noop
+from ...history.states import pending
 from ...live.attribute_checks import check_attributes
 from ...live.rollout import Rollout, finished, widened
 from ...live.setting_state import SettingState, state_in
@@ -26,13 +27,16 @@ from ...models import MAX_COMMENT_CHARACTERS
 from ...schema import Conditional
 from ...schema.conditions import parse_condition
 from ...schema.conditions.checks import is_within
-from ...state_machine import Command, encode_command
+from ...state_machine import Command, TemporaryEnd, encode_command
 from ..building.command_builder import encoded
 from ..building.unknown_parts import unreadable_rules_error
 from .plan import ChangePlan
 
 Case = tuple[str, Any]
 """A rule: its condition and its value."""
+
+MAX_ENDS: Final = 100
+"""The most changes of a roll-out with an end. Each leaves its end in the schedule, for an undo."""
 
 _ENTRY_OVERHEAD_BYTES: Final = 4 * MAX_COMMENT_CHARACTERS + 2000
 """The space reserved in an entry for everything but the value: the comment and the names."""
@@ -108,6 +112,7 @@ class RolloutRules:
         expected = {name: self.state.index}
         plan = ChangePlan({name: edited}, expected=expected, rollouts={name: rollout})
         if end := self.state.end:
+            _require_room_in_schedule(name)
             expires_at = datetime_at(end.at, timezone.utc)
             plan = replace(plan, expires_at=expires_at, returns={name: (rollout.before, 0)})
         return plan
@@ -124,6 +129,17 @@ def _can_keep_end(state: SettingState, rollout: Rollout) -> bool:
     if returning.end or state.is_temporary_while_off:
         return False
     return returning.has_value_of(state_in(state.name, rollout.before))
+
+
+def _require_room_in_schedule(name: str) -> None:
+    """Keep a loop of edits from filling the schedule, which all settings share."""
+    ends = [row for row in pending() if isinstance(row, TemporaryEnd) and name in row.texts]
+    if len(ends) >= MAX_ENDS:
+        problem = noop(
+            "%(name)s has had %(count)d temporary changes, so its rules cannot be edited again "
+            "before its roll-out ends. Wait until then, or remove the end with “Keep for good”."
+        )
+        raise InvalidCommandError(problem, name=name, count=len(ends))
 
 
 def check_steps(name: str, rollout: Rollout, present: Conditional, new_value: Any) -> None:
