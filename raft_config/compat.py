@@ -58,6 +58,14 @@ def is_starting_tests() -> bool:
     return False
 
 
+def is_starting_test_worker() -> bool:
+    """Whether a worker of `test --parallel` is loading the apps, because it was not forked."""
+    if not is_starting_tests():
+        return False
+    modules = (frame.f_globals.get("__name__") for frame, _line in walk_stack(main_frame()))
+    return "django.test.runner" in modules
+
+
 FORBIDDEN_IN_TEST: Final = (AssertionError, RuntimeError)
 """What Django and pytest-django raise when a test without database access runs a query."""
 

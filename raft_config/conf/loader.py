@@ -15,7 +15,7 @@ from django.conf import ENVIRONMENT_VARIABLE, settings
 from django.core.signals import setting_changed
 from django.dispatch import receiver
 
-from ..compat import is_being_imported, is_under_test, settings_at_start
+from ..compat import is_being_imported, is_starting_test_worker, is_under_test, settings_at_start
 from ..core.settings import MIN_HEARTBEATS_PER_TIMEOUT
 from ..exceptions import ConfigurationError
 from . import parsers
@@ -103,7 +103,9 @@ def _raw() -> object:
             "value is needed, in a view or a function, not in the settings themselves.",
         )
     raw = getattr(settings, "RAFT_CONFIG", {})
-    if is_under_test() and isinstance(raw, Mapping):
+    # A parallel worker runs no `migrate`, which would make it `notice_tests` before its first test.
+    is_for_tests = is_under_test() or is_starting_test_worker()
+    if is_for_tests and isinstance(raw, Mapping):
         return for_tests(raw)
     return raw
 

@@ -198,6 +198,20 @@ def test_tests_of_every_class_run_on_a_node_that_is_alone(cluster, options):
     require_quiet(cluster.run("django", "test", *options), 11)
 
 
+SPAWNS_WORKERS = """
+import multiprocessing
+multiprocessing.set_start_method("spawn", force=True)
+"""
+
+
+@pytest.mark.slow
+def test_parallel_workers_that_are_not_forked_have_a_node_that_is_alone_too(cluster):
+    """That is the default on macOS and Windows, and on Linux from Python 3.14 on."""
+    cluster.write("shop/apps.py", SPAWNS_WORKERS + READS_AT_START)
+    cluster.write("test_it.py", HEADER + WITHOUT_DATABASE + WITH_DATABASE)
+    require_quiet(cluster.run("django", "test", "--parallel=2"), 11)
+
+
 @pytest.mark.long
 @pytest.mark.parametrize("cluster", ["etcd"], indirect=True)
 def test_pytest_runs_them_too_and_every_snippet_of_the_page_on_testing(cluster):
