@@ -8,8 +8,8 @@
     tests/postgres.sh nox -R          all again, on PostgreSQL, in the environments already made
 
 A session runs what can tell the pairs apart: not the pure core and its simulation, which know no
-Django, not the types, and not the tests that start servers and whole clusters of them. Words after
-`--` replace that choice.
+Django, not the types, and not the tests that start servers and whole clusters of them. Only
+`lowest` and `newest` also run the long tests. Words after `--` replace that choice.
 """
 
 from __future__ import annotations
@@ -36,9 +36,13 @@ PAIRS = [
 
 LEFT_OUT = (
     *("core", "simulation", "browser", "e2e", "project/test_typing.py"),
-    *("attacks/test_server.py", "faults", "power"),
+    *("attacks/test_server.py", "faults", "hosts", "power"),
+    # These need further drivers, and Debian's uWSGI, which is built for Debian's Python.
+    *("process/test_promises.py", "process/test_same_site.py", "process/test_servers.py"),
 )
-CHOICE = ("-m", "not e2e", *(f"--ignore=tests/{path}" for path in LEFT_OUT))
+IGNORED = tuple(f"--ignore=tests/{path}" for path in LEFT_OUT)
+WITH_LONG_TESTS = ("-m", "not e2e", *IGNORED)
+WITHOUT_LONG_TESTS = ("-m", "not e2e and not long", "--hypothesis-profile", "quick", *IGNORED)
 
 TOOLS = (
     *("aiosmtpd", "build", "django-constance", "django-waffle", "granian", "gunicorn", "hatchling"),
@@ -61,7 +65,7 @@ def tests(session: nox.Session, django: str) -> None:
     """The newest of one Django, and for the rest the pinned releases."""
     pins = pinned(session, lambda name: name != "django")
     session.install("-c", pins, f"django~={django}.0", *bounds(), *TOOLS, "psycopg[binary]")
-    run_tests(session)
+    run_tests(session, WITHOUT_LONG_TESTS)
 
 
 @nox.session(python="3.10")
@@ -70,7 +74,7 @@ def lowest(session: nox.Session) -> None:
     oldest = [f"{name}=={version}" for name, version in bounds().items()]
     pins = pinned(session, TOOLS.__contains__)
     session.install("-c", pins, *oldest, *TOOLS, "psycopg[binary]")
-    run_tests(session)
+    run_tests(session, WITH_LONG_TESTS)
 
 
 @nox.session(python="3.15")
@@ -78,7 +82,7 @@ def newest(session: nox.Session) -> None:
     """The newest Django, DRF, asgiref, Celery and other dependencies, under the newest Python."""
     pins = pinned(session, TOOLS.__contains__)
     session.install("--upgrade", "-c", pins, "asgiref", *bounds(), *TOOLS, "psycopg[binary]")
-    run_tests(session)
+    run_tests(session, WITH_LONG_TESTS)
 
 
 @nox.session(default=False)
@@ -105,8 +109,9 @@ def dist(session: nox.Session) -> None:
         session.error(f"The tag must be {tag}, as __version__ in raft_config/__init__.py says.")
 
 
-def run_tests(session: nox.Session) -> None:
-    session.run("python", "-m", "pytest", "-n", "2", *(session.posargs or CHOICE))
+def run_tests(session: nox.Session, choice: tuple[str, ...]) -> None:
+    workers = ("-n", "2", "--dist", "worksteal")
+    session.run("python", "-m", "pytest", *workers, *(session.posargs or choice))
 
 
 def bounds() -> dict[str, str]:
