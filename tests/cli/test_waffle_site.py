@@ -203,6 +203,7 @@ def seen_by(pages, app, flag, *, user="", language="en", cookie=False, token="",
 
 
 @pytest.mark.long
+@pytest.mark.filterwarnings("ignore:.*will not have a default mailer")  # Django 6.1
 def test_each_visitor_gets_what_waffle_gave_or_the_manual_names_the_difference(pages):
     differences = set()
     for (who, visitor), flag in product(VISITORS.items(), ("new-checkout", "for-all", "plan")):

@@ -51,7 +51,11 @@ class Server:
     def start(self):
         with (self.folder / "log").open("ab") as log:
             self.process = subprocess.Popen(self.command(), stdout=log, stderr=log)  # noqa: S603
-        eventually(self._answers)
+        try:
+            eventually(self._answers)
+        except BaseException:
+            self.stop()  # the fixture never gets this server, so it could not stop it
+            raise
 
     def _answers(self):
         assert self.process.poll() is None, (self.folder / "log").read_text()

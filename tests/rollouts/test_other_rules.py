@@ -190,8 +190,10 @@ def test_edit_that_would_make_a_later_step_fail_is_refused():
 
 
 def test_rollout_with_an_end_is_not_made_permanent():
-    start("10 %", expires_at=timezone.now() + timedelta(days=1))
-    assert rules() is None
+    end = timezone.now() + timedelta(days=1)
+    start("10 %", expires_at=end)
+    add_to_flag("BETA", "user", "ada")
+    assert current_state("BETA").end.at == end.timestamp()
 
 
 @pytest.mark.parametrize("stop", [rollouts.pause, config.switch_off, rollouts.unpause])

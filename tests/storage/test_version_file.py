@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 from django.core.signals import request_started
 from django.db import connection
+from django.test import override_settings
 
 from raft_config.conf import get_config
 from raft_config.storage.local.files import version_path
@@ -174,10 +175,10 @@ def test_answering_a_request_asks_no_database(path, django_assert_num_queries, d
         note_served()
 
 
-def test_answering_a_request_never_fails_for_wrong_settings(settings, transactional_db):
-    settings.RAFT_CONFIG = {"PEERS": 7}
-    request_started.send(None)
-    note_served()
+def test_answering_a_request_never_fails_for_wrong_settings(transactional_db):
+    with override_settings(RAFT_CONFIG={"PEERS": 7}):  # the flush after the test needs right ones
+        request_started.send(None)
+        note_served()
 
 
 def test_page_that_is_answered_is_noted(client, settings):
