@@ -14,7 +14,7 @@ from typing import Any
 from django.db.backends.sqlite3.base import DatabaseWrapper
 
 from raft_config.api import base, problems
-from raft_config.core import commit, effects, election, read_index, replication
+from raft_config.core import effects, election, read_index, replication
 from raft_config.core.configuration import Configuration
 from raft_config.exceptions import OutcomeUnknownError
 from raft_config.node import reachability, runtime
@@ -122,15 +122,12 @@ MUTANTS: dict[str, Mutant] = {
         edit(transition.apply, "first_answer is not None", "False"),
         "replies lost after the work was done",
     ),
+    # Only once all members have answered a leader, or two nodes could each found the cluster.
     "one node is a majority": Mutant(
-        edit(Configuration.__post_init__, "len(voters) // 2 + 1", "1"), "leader alone"
-    ),
-    # Only after the first entries, so that the nodes can still found their cluster.
-    "leader commits alone": Mutant(
         edit(
-            commit.majority_match_index,
-            "indexes[state.configuration.majority - 1]",
-            "indexes[0 if state.commit_index > 10 else state.configuration.majority - 1]",
+            Configuration.__post_init__,
+            "len(voters) // 2 + 1",
+            "1 if all(member.incarnation for member in self.members) else len(voters) // 2 + 1",
         ),
         "leader alone",
     ),

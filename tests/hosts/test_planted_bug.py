@@ -20,7 +20,9 @@ def test_leader_that_commits_without_a_majority_is_caught(
     network: Network, python: Path, built: Built, tmp_path: Path
 ) -> None:
     fault = LOSSES["leader alone"].as_fault("leader alone")
-    with running(network, python, built.wheel, tmp_path, mutant="leader commits alone") as servers:
+    with running(
+        network, python, built.wheel, tmp_path, mutant="one node is a majority"
+    ) as servers:
         run = make_run(servers, fault)
     assert run.proof
     assert any("lost Acknowledged" in violation for violation in run.violations), str(run)
