@@ -15,6 +15,7 @@ from django.contrib.auth.models import Group
 from django.core.exceptions import ValidationError
 from django.core.management import call_command
 from django.db import connection, models
+from django.db.models.functions import Upper
 from django.test.utils import CaptureQueriesContext
 from django.utils import timezone
 
@@ -224,7 +225,7 @@ def test_enum_with_values_of_several_types_is_refused_in_words():
 
 
 def groups():
-    return list(Group.objects.values_list("name", "name"))
+    return list(Group.objects.values_list("name", Upper("name")))
 
 
 def group_ids():
@@ -251,7 +252,7 @@ FIELDS = {
 }
 FROM_A_TABLE = {
     "function": lambda: Setting("a", choices=groups),
-    "queryset": lambda: Setting("a", choices=Group.objects.values_list("name", "name")),
+    "queryset": lambda: Setting("a", choices=Group.objects.values_list("name", Upper("name"))),
     "field": lambda: Setting("a", type=lambda: forms.ChoiceField(choices=groups)),
     "factory": lambda: Setting("a", type=lambda: forms.ChoiceField(choices=groups())),
     "class": lambda: Setting("a", type=GroupField),
