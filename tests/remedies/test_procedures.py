@@ -124,13 +124,15 @@ def test_shrink(three: Shop) -> None:
 
 def test_replace_a_dead_node(three: Shop) -> None:
     a, _, c, *_ = three
-    remove, join = three.commands(REPLACE)
+    remove, wait, join = three.commands(REPLACE)
     c.stop()
     c.remove_database()
     eventually(lambda: a.attempt(remove).returncode == 0, remove)  # after an election
     three.change("a")
     three.install("c")
     c.type(join.replace("forget a", "forget c"))
+    c.type(wait)
+    assert c.type("raft_config get MAX_ITEMS") == f"{three.value}\n"
     assert_they_work(three, "abc")
 
 
