@@ -157,3 +157,9 @@ def test_edit_of_everybody_else_is_not_answered_with_advice_to_switch_off(editor
     page = text_of(editor.send(LIMIT, LIMIT="11"))
     assert "LIMIT keeps its conditions" in page
     assert "switch it off" not in page
+
+
+def test_end_for_the_present_value_says_which_value_returns(editor):
+    config.LIMIT = 20
+    saved = editor.send(LIMIT, expires_at=moment(hours=2))
+    assert "The present value ends, and 10 returns." in text_of(saved)

@@ -235,3 +235,18 @@ def test_review_of_an_edit_that_ends_it_does_not_call_it_interrupted(editor, end
 
     assert "This change ends the roll-out" in review
     assert "interrupted" not in review
+
+
+def test_review_of_two_settings_says_that_the_rollout_of_one_is_interrupted(editor, settings):
+    declared = {"FEE": Setting(5, group="Orders"), "LIMIT": Setting(10, group="Orders")}
+    settings.RAFT_CONFIG = settings.RAFT_CONFIG | {"SETTINGS": declared}
+    typed = {"value__FEE": "6", "value__LIMIT": "5", "expires_at": moment(days=1)}
+
+    review = editor.send(ORDERS, 200, _preview="", **typed)
+
+    assert "Roll-out interrupted" in text_of(review)
+
+
+def test_reset_is_not_taken_for_an_edit_of_the_other_rules(editor):
+    review = editor.send(LIMIT, 200, reset__LIMIT="on")
+    assert "This change ends the roll-out" in text_of(review)

@@ -23,6 +23,7 @@ from raft_config import (
 from raft_config.exceptions import AwaitingApprovalError, ConflictError, InvalidCommandError
 from raft_config.models import Change
 from raft_config.writing.answering import options as option_classes
+from raft_config.writing.planning.plan import ChangePlan
 from raft_config.writing.sending import delivery
 
 from .sales import HALF, at
@@ -325,6 +326,23 @@ def test_write_with_its_own_origin_logs_nothing_else_about_a_secret(deploy, capl
     config.set("KEY", "second", origin="billing")  # it drops the end
 
     assert caplog.messages == []
+
+
+def test_write_with_its_own_origin_names_an_unknown_setting():
+    with pytest.raises(InvalidCommandError, match="NOTHING"):
+        ChangePlan({}, reset=("NOTHING",)).propose(origin="billing")
+
+
+def test_write_with_its_own_origin_is_not_tried_first(monkeypatch):
+    monkeypatch.setattr(ChangePlan, "trial_to_log", lambda _plan: pytest.fail("It was tried."))
+    config.set("FEE", 6, expires_at=at(1), origin="billing")
+    assert config.FEE == 6
+
+
+def test_retry_with_its_own_origin_logs_only_that_it_is_one(caplog):
+    first, again = (config.set("FEE", 6, origin="billing", request_id="once") for _ in range(2))
+    assert first == again
+    assert [message.partition(":")[0] for message in caplog.messages] == ["Nothing was changed now"]
 
 
 # -- retries of an edit of a flag's list

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from functools import partial
 
 import pytest
@@ -15,6 +16,7 @@ from raft_config.exceptions import (
     InvalidCommandError,
     StaleRequestError,
 )
+from raft_config.history.states import current_state
 from raft_config.notify.messages import Message
 from raft_config.rollouts import changes
 from raft_config.schema import Setting
@@ -218,6 +220,21 @@ def test_requested_step_is_out_of_date_once_the_rollout_is_kept_for_good(deploy,
     with pytest.raises(StaleRequestError, match="out of date"):
         approvals.approve(step.value.number, user=bob)
     assert history.scheduled() == []
+
+
+@pytest.mark.parametrize("times", [{}, {"apply_at": at(2), "expires_at": at(3)}])
+def test_request_that_is_not_a_step_outlasts_keep_for_good(deploy, times):
+    start()
+    deploy(FEE=Setting(5, approval=True))
+    ada = User.objects.create_superuser("ada")
+    with pytest.raises(AwaitingApprovalError):
+        config.set("FEE", 20, user=ada, comment="Why not", **times)
+
+    deploy(FEE=Setting(5))
+    proposals.keep_for_good(end_id())
+
+    (request,) = approvals.open_requests()
+    assert approvals.requests.why_outdated(request) == ""
 
 
 def test_end_can_be_moved_while_the_rollout_goes_on():
@@ -426,6 +443,7 @@ def test_list_edit_does_not_overwrite_another_value_that_follows_the_end(deploy,
 def test_list_edits_cannot_fill_the_schedule(beta, monkeypatch):
     monkeypatch.setattr(rollout_rules, "MAX_ENDS", 3)
     config.set("FEE", 20, expires_at=at(12))  # this end does not count
+    config.set("BETA", Conditional(True), apply_at=at(24))  # nor does a scheduled change
     flags.add_to_flag("BETA", "user", "bob")
 
     with pytest.raises(InvalidCommandError, match="BETA has had 3 temporary changes"):
@@ -433,3 +451,21 @@ def test_list_edits_cannot_fill_the_schedule(beta, monkeypatch):
 
     proposals.keep_for_good(rollouts.pause("BETA"))
     assert flags.remove_from_flag("BETA", "user", "bob")
+
+
+def test_rules_are_not_edited_if_that_would_make_a_longer_sale_permanent(wait):
+    start(apply_at=at(1))
+    save(20, None, 12)
+    wait(1)
+    interrupting = current_state("FEE")
+    sale = interrupting.end.returns.text
+    from_the_sale = replace(interrupting.rollout, before=sale).added_to(interrupting.text)
+
+    assert rollout_rules.RolloutRules.of(replace(interrupting, value_text=from_the_sale)) is None
+
+
+def test_rules_of_a_value_are_not_edited_while_it_is_switched_off():
+    start()
+    assert rollout_rules.RolloutRules.of(current_state("FEE"))
+    config.switch_off("FEE")
+    assert rollout_rules.RolloutRules.of(current_state("FEE")) is None

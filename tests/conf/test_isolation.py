@@ -1,0 +1,34 @@
+"""Which process gets the project's peers. tests/integration tries that with real test runners."""
+
+from types import SimpleNamespace
+
+import pytest
+from django.apps import apps
+
+from raft_config import compat
+from raft_config.conf import get_config
+
+
+@pytest.mark.parametrize(
+    ("caller", "is_loading", "has_peers"),
+    [
+        ("django.test.runner", True, False),
+        ("django.test.runner", False, True),
+        ("pytest_django.plugin", True, True),
+        ("mysite.wsgi", True, True),
+    ],
+)
+def test_only_a_parallel_worker_has_no_peers_from_its_start(
+    raft_settings, monkeypatch, caller, is_loading, has_peers
+):
+    frame = SimpleNamespace(f_globals={"__name__": caller})
+    monkeypatch.setattr(compat, "walk_stack", lambda _main_frame: [(frame, 1)])
+    monkeypatch.setattr(compat, "notices_tests", True)
+    monkeypatch.setattr(compat.settings_at_start(), "raft_config", raft_settings)
+    monkeypatch.setattr("raft_config.conf.loader.is_under_test", lambda: False)
+
+    with monkeypatch.context() as loading:
+        loading.setattr(apps, "ready", not is_loading)
+        config = get_config.__wrapped__()
+
+    assert bool(config.peers) is has_peers
