@@ -39,8 +39,6 @@ def write_from_python(
 
 def _secret_warnings_to_log(plan: Writable | Replay) -> Effects:
     """For a caller with its own origin: only the mistakes that a mask would hide from everybody."""
-    if isinstance(plan, Replay):
-        return Effects([], [])
     settings = declared()
     if not any(name in settings and settings[name].is_secret for name in plan.names):
         return Effects([], [])
