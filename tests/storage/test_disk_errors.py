@@ -207,10 +207,10 @@ def test_descriptor_is_closed_with_the_storage():
     storage_of(state_of())._flushes.ensure_flushed()
     gc.collect()
     before = count()
-    for _ in range(3):
+    for _ in range(10):
         storage_of(state_of())._flushes.ensure_flushed()
         gc.collect()
-    assert count() == before
+    assert count() <= before  # a thread of an earlier test may close its connection meanwhile
 
 
 def test_lock_that_did_not_come_ends_no_doubt(storage, wal, flushed):
