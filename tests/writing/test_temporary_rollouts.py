@@ -212,11 +212,11 @@ def test_requested_step_is_out_of_date_once_the_rollout_is_kept_for_good(deploy,
         proposals.keep_for_good(end_id(), user=ada, comment="It works")
 
     approvals.approve(keeping.value.number, user=bob)
-    with pytest.raises(AwaitingApprovalError) as later_sale:
-        config.set("FEE", 20, expires_at=at(2), user=ada, comment="A sale")
+    with pytest.raises(AwaitingApprovalError) as later_request:
+        config.set("FEE", 20, expires_at=at(2), user=ada, comment="For a while")
 
     approvable = approvals.requests.waiting_for(bob, approvals.open_requests())
-    assert [request.number for request in approvable] == [later_sale.value.number]
+    assert [request.number for request in approvable] == [later_request.value.number]
     with pytest.raises(StaleRequestError, match="out of date"):
         approvals.approve(step.value.number, user=bob)
     assert history.scheduled() == []
@@ -453,15 +453,15 @@ def test_list_edits_cannot_fill_the_schedule(beta, monkeypatch):
     assert flags.remove_from_flag("BETA", "user", "bob")
 
 
-def test_rules_are_not_edited_if_that_would_make_a_longer_sale_permanent(wait):
+def test_rules_are_not_edited_if_that_would_make_a_longer_value_permanent(wait):
     start(apply_at=at(1))
     save(20, None, 12)
     wait(1)
     interrupting = current_state("FEE")
-    sale = interrupting.end.returns.text
-    from_the_sale = replace(interrupting.rollout, before=sale).added_to(interrupting.text)
+    longer = interrupting.end.returns.text
+    from_that_value = replace(interrupting.rollout, before=longer).added_to(interrupting.text)
 
-    assert rollout_rules.RolloutRules.of(replace(interrupting, value_text=from_the_sale)) is None
+    assert rollout_rules.RolloutRules.of(replace(interrupting, value_text=from_that_value)) is None
 
 
 def test_rules_of_a_value_are_not_edited_while_it_is_switched_off():
