@@ -39,6 +39,8 @@ LEFT_OUT = (
     *("attacks/test_server.py", "faults", "hosts", "power"),
     # These need further drivers, and Debian's uWSGI, which is built for Debian's Python.
     *("process/test_promises.py", "process/test_same_site.py", "process/test_servers.py"),
+    # It collects every test, so it needs all of requirements-dev.txt.
+    "project/test_ci.py",
 )
 IGNORED = tuple(f"--ignore=tests/{path}" for path in LEFT_OUT)
 WITH_LONG_TESTS = ("-m", "not e2e", *IGNORED)

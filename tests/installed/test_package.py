@@ -106,7 +106,7 @@ def test_readme_of_a_release_leads_to_files_of_its_tag(tmp_path: Path) -> None:
     subprocess.run(line, cwd=ROOT, env=os.environ | tag, check=True)  # noqa: S603 - ours
     (wheel,) = tmp_path.glob("*.whl")
     (found,) = metadata.distributions(path=[str(wheel)])
-    readme = found.metadata.get_payload()
+    readme = found.metadata["Description"]
     pictures = "https://raw.githubusercontent.com/some/where/v9/"
     pages = "https://github.com/some/where/blob/v9/"
     links = re.findall(r"\]\(([^)#]+)", readme)

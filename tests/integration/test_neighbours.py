@@ -1,9 +1,11 @@
 """Beside other packages, each of them the real one."""
 
 import os
+import shutil
 import signal
 import socket
 import subprocess
+import sys
 import sysconfig
 from contextlib import contextmanager
 from importlib.util import find_spec
@@ -204,6 +206,10 @@ def application(environ, start_response):
 """
 
 
+@pytest.mark.skipif(
+    not shutil.which(f"uwsgi_python3{sys.version_info.minor}"),
+    reason="Debian's uWSGI is not installed for this version of Python",
+)
 @pytest.mark.parametrize("when", ["before", "after"])
 @pytest.mark.parametrize("hooks", [BY_HAND, DECORATED], ids=["by hand", "uwsgidecorators"])
 def test_hooks_of_the_project_stay_under_uwsgi_and_a_worker_gets_changes(project, hooks, when):
