@@ -50,6 +50,7 @@ TOOLS = (
     *("aiosmtpd", "build", "django-constance", "django-waffle", "granian", "gunicorn", "hatchling"),
     *("hypothesis", "markdown", "polib", "pytest", "pytest-django", "pytest-randomly"),
     *("pytest-xdist", "griffelib", "jinja2", "standardwebhooks", "time-machine", "uvicorn"),
+    "django-dynamic-preferences",  # the benchmarks compare with it
 )
 """What these tests need beside the package and its extras."""
 
