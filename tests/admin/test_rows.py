@@ -198,6 +198,20 @@ def test_sentence_of_a_single_sale_has_its_period_and_what_returns():
     )
 
 
+def test_sentence_quotes_the_returning_value_of_a_flag(declare):
+    declare(Setting(default=True))
+    plan = ChangePlan({"KEY": False}, expires_at=at(9))
+    assert in_words(plan).sentence().endswith("Then back to “on”.")
+
+
+def test_sentence_has_the_start_of_a_value_that_waits_for_a_shorter_one():
+    sale(20, 1, 4).propose()
+    sale(30, 2, 3).propose()  # 20 also returns at 03:00, but not because of the new change
+    sale(50, 5, 6).propose()
+    sentence = in_words(sale(20, 5, 9)).sentence()
+    assert sentence == "In force from today 06:00 until 09:00. Then back to 10."
+
+
 def test_sentence_of_a_sale_among_others_has_only_its_own_period():
     sale(20, 1, 9).propose()
     sentence = in_words(sale(50, 2, 3)).sentence()

@@ -191,6 +191,14 @@ def test_reencrypt_encrypts_what_has_become_a_secret(keys):
     assert config.SITE_NAME == WORD
 
 
+def test_reencrypt_decrypts_what_is_no_longer_a_secret(keys):
+    config.API_KEY = WORD
+    keys(OLD_KEY, API_KEY=Setting(""))
+    assert run("reencrypt").code == 0
+    keys(NEW_KEY, API_KEY=Setting(""))
+    assert config.API_KEY == WORD
+
+
 def test_reencrypt_covers_a_secret_that_this_release_does_not_declare(keys):
     keys(OLD_KEY, TOKEN=Setting("", secret=True))
     config.TOKEN = WORD

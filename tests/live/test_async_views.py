@@ -2,6 +2,7 @@
 
 import asyncio
 import threading
+import time
 from contextlib import ExitStack, suppress
 from contextvars import ContextVar
 from types import SimpleNamespace
@@ -272,6 +273,20 @@ def test_read_does_not_wait_for_a_busy_thread(serve, threads, server, monkeypatc
 
     own_name = serve(view, server=server)
     assert [thread.name for thread in threads] == ["raft-query", "raft-query", own_name]
+
+
+def test_read_in_a_test_waits_for_the_only_thread_that_sees_its_data(serve, threads, monkeypatch):
+    monkeypatch.setattr(hand_over, "is_under_test", lambda: True)
+    monkeypatch.setattr(hand_over, "BUSY_SECONDS", 0)
+
+    async def view(_request):
+        slow_call = asyncio.create_task(sync_to_async(time.sleep)(0.1))
+        await asyncio.sleep(0)
+        assert config.BETA
+        await slow_call
+
+    serve(view)
+    assert threads == [threading.current_thread()]
 
 
 def test_own_loop_of_a_sync_view_leaves_no_connection_in_a_shared_thread(rf, threads):

@@ -22,7 +22,7 @@ from raft_config.storage.local.version_file import version_file_of
 from raft_config.storage.node_row import NodeRow
 
 from ..cli.conftest import run
-from ..support.peers import GENERATION, append, from_peer
+from ..support.peers import GENERATION, append, from_peer, put
 from .test_freshness import AHEAD, fail, fall_silent, log_for
 
 CURRENT = "This node has the current values."
@@ -207,6 +207,16 @@ def test_read_after_catching_up_is_not_logged(new_node, caplog):
     catch_up(new_node)
     assert config.FLAG is False
     assert EARLY not in caplog.text
+
+
+def test_process_that_has_caught_up_loads_a_change_without_the_nodes_state(follower, monkeypatch):
+    assert config.FLAG is False
+    change = Entry(4, 1, put("FLAG", Setting(True).encode(True)))
+    follower.receive(from_peer(follower, append(1, change, previous=(3, 1), commit=4)))
+    reads = []
+    monkeypatch.setattr(NodeRow, "read_committed", lambda *arguments: reads.append(arguments))
+    assert config.FLAG is True
+    assert reads == []
 
 
 def test_values_are_loaded_although_the_nodes_row_awaits_a_migration(follower, monkeypatch):

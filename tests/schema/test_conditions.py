@@ -336,6 +336,11 @@ def test_condition_in_words(text, words, who):
     assert audience(condition) == who
 
 
+def test_audience_of_a_share_within_a_group_is_not_the_whole_group():
+    assert audience(parse_condition("group is Beta")) == "Beta"
+    assert audience(parse_condition("group is Beta and 10 %")) == "“group is Beta and 10 %”"
+
+
 def test_value_without_conditions_is_written_as_it_is():
     assert (Conditional(5).in_words(str), Conditional(5).written(str)) == ("5", "5")
     assert Setting(1).write(Conditional(5, {"staff": 6})) == "staff: 6; else: 5"
