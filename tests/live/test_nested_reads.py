@@ -116,3 +116,10 @@ def test_flag_may_have_a_rule_on_the_projects_own_node(site, caplog):
     with on_for(A="node is leaf", B="has_a"):
         assert read("B") == [True]
     assert "cannot be evaluated" not in caplog.text
+
+
+def test_rule_on_the_projects_own_node_does_not_hold_without_a_visitor(site):
+    site(CONTEXT=lambda _request: {"node": "leaf"})
+    with on_for(A="node is not leaf"):
+        assert config.A is False
+        assert config.explain("A").value is False
