@@ -457,6 +457,17 @@ def test_a_rollout_of_an_unknown_form_is_not_brought_back_without_its_steps():
         config.revert(index)
 
 
+def test_nobody_is_added_to_a_flag_whose_rollout_has_an_unreadable_step(declare):
+    declare(FLAG=Setting(default=False))
+    rollouts.start("FLAG", value=True, steps=[("10 %", "1h"), ("50 %", "1h")])
+    content = stored("FLAG")
+    content["rollout"]["steps"][1]["condition"] = NEW_COMPARISON
+    store({"FLAG": content})
+    with pytest.raises(InvalidCommandError, match="that this release cannot read"):
+        add_to_flag("FLAG", "user", "bob")
+    assert stored("FLAG") == content
+
+
 def test_an_unreadable_rollout_is_not_counted_but_can_be_stopped():
     store(ROLLOUTS_THAT_WAIT)
     for name in ("ROLLOUT_OF_NEW_MEMBER", "NEW_COMPARISON_IN_STEP"):
