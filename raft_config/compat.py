@@ -242,10 +242,14 @@ def call_apart_from_event_loop(function: Callable[[], Result]) -> Result:
 def adopt_context(context: Context) -> None:
     """Take over another thread's context variables and `Local`s, as after `await sync_to_async`.
 
-    Without asgiref's function, we rely on `sync_to_async` to do so when its coroutine is closed.
+    Without asgiref's function, a `Local` is left out: its storage belongs to the other thread.
     """
     if restore := getattr(asgiref_sync, "_restore_context", None):
         restore(context)
+        return
+    for variable, value in context.items():
+        if not type(value).__module__.startswith("asgiref."):
+            variable.set(value)
 
 
 def reuse_awaited_user(request: Any) -> None:

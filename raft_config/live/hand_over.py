@@ -200,8 +200,9 @@ def _log_missing_names() -> None:
         if _logged.begins(name):
             logger.warning(
                 "This release of asgiref has no %s, so async code looks up visitors in a slower "
-                "way, and may use another connection than the request's. Upgrade raft_config, or "
-                'use `await config.aread("NAME")`.',
+                "way, and may use another connection than the request's. A view may not see what "
+                "CONTEXT has stored in a Local. Upgrade raft_config, or use "
+                '`await config.aread("NAME")`.',
                 name,
             )
 

@@ -4,7 +4,7 @@ import asyncio
 import threading
 import time
 from contextlib import ExitStack, suppress
-from contextvars import ContextVar
+from contextvars import ContextVar, copy_context
 from types import SimpleNamespace
 
 import pytest
@@ -87,7 +87,8 @@ def serve(rf, client):
             results.append(await view(request))
             return HttpResponse()
 
-        server(settings_for_visitor(answer), request)
+        # In a copy, or later tests would find the context variables that this view has set.
+        copy_context().run(server, settings_for_visitor(answer), request)
         return results[0]
 
     return respond
@@ -446,10 +447,15 @@ def test_lookup_works_without_an_undocumented_name_of_asgiref(
 
     async def view(_request):
         current.shop = "bakery"
-        return config.BETA, tenant.get(), current.plan, await fetch_plan()
+        found = config.BETA, tenant.get(), current.shop, await fetch_plan()
+        if missing_name == "_restore_context":
+            assert "may not see what CONTEXT has stored in a Local" in caplog.text
+        else:
+            assert current.plan == "pro"
+        return found
 
     give_flag("plan is pro and country is CH", CONTEXT=context)
-    assert serve(view, server=server) == (True, "bakery", "pro", "pro")
+    assert serve(view, server=server) == (True, "bakery", "bakery", "pro")
     assert [f"has no {missing_name}," in message for message in caplog.messages] == [True]
 
 
