@@ -180,7 +180,7 @@ def in_words(plan):
     return EffectsInWords(*plan.effects(None, WORDING), (plan.apply_at, plan.expires_at))
 
 
-def sale(value, start, end, **others):
+def temporary(value, start, end, **others):
     plan = ChangePlan({"KEY": value, **others}, apply_at=at(start), expires_at=at(end))
     return nested(plan, Present())
 
@@ -191,9 +191,9 @@ def shown(plan):
     ]
 
 
-def test_sentence_of_a_single_sale_has_its_period_and_what_returns():
+def test_sentence_of_a_single_temporary_value_has_its_period_and_what_returns():
     assert (
-        in_words(sale(20, 1, 9)).sentence()
+        in_words(temporary(20, 1, 9)).sentence()
         == "In force from today 01:00 until 09:00. Then back to 10."
     )
 
@@ -205,49 +205,49 @@ def test_sentence_quotes_the_returning_value_of_a_flag(declare):
 
 
 def test_sentence_has_the_start_of_a_value_that_waits_for_a_shorter_one():
-    sale(20, 1, 4).propose()
-    sale(30, 2, 3).propose()  # 20 also returns at 03:00, but not because of the new change
-    sale(50, 5, 6).propose()
-    sentence = in_words(sale(20, 5, 9)).sentence()
+    temporary(20, 1, 4).propose()
+    temporary(30, 2, 3).propose()  # 20 also returns at 03:00, but not because of the new change
+    temporary(50, 5, 6).propose()
+    sentence = in_words(temporary(20, 5, 9)).sentence()
     assert sentence == "In force from today 06:00 until 09:00. Then back to 10."
 
 
-def test_sentence_of_a_sale_among_others_has_only_its_own_period():
-    sale(20, 1, 9).propose()
-    sentence = in_words(sale(50, 2, 3)).sentence()
+def test_sentence_of_a_temporary_value_among_others_has_only_its_own_period():
+    temporary(20, 1, 9).propose()
+    sentence = in_words(temporary(50, 2, 3)).sentence()
     assert sentence == "In force from today 02:00 until 03:00. Then back to 20."
 
 
-def test_sentence_of_a_sale_says_that_another_one_interrupts_it():
-    longer = sale(20, 1, 9).propose().index
-    sale(50, 2, 3).propose()
+def test_sentence_of_a_temporary_value_says_that_another_one_interrupts_it():
+    longer = temporary(20, 1, 9).propose().index
+    temporary(50, 2, 3).propose()
     assert in_words(plan_edit(longer, {"KEY": 25})).sentence() == (
         "In force from today 01:00 until 09:00. Another scheduled change interrupts that."
     )
 
 
 def test_sentence_of_plans_that_change_nothing_is_no_timeline():
-    sale(10, 1, 9).propose()
+    temporary(10, 1, 9).propose()
     assert (
-        in_words(sale(10, 2, 3)).sentence()
+        in_words(temporary(10, 2, 3)).sentence()
         == "In force from today 02:00 until 03:00. Then back to 10."
     )
 
 
 def test_sentence_says_once_what_several_settings_share():
-    sale(20, 1, 9).propose()
-    sentence = in_words(sale(50, 2, 3, FEE=6)).sentence()
+    temporary(20, 1, 9).propose()
+    sentence = in_words(temporary(50, 2, 3, FEE=6)).sentence()
     assert sentence == "2 settings change from today 02:00 until 03:00, and then go back."
 
 
 def test_sentence_promises_no_return_if_one_of_the_settings_has_none():
     config.set("FEE", 7, apply_at=at(3))
-    sentence = in_words(sale(50, 2, 4, FEE=6)).sentence()
+    sentence = in_words(temporary(50, 2, 4, FEE=6)).sentence()
     assert sentence == "Scheduled from today 02:00 until today 04:00."
 
 
 def test_warnings_and_the_replaced_plan_are_not_in_the_sentence():
-    edit = plan_edit(sale(20, 1, 9).propose().index, {"KEY": Conditional(25, {"staff": 25})})
+    edit = plan_edit(temporary(20, 1, 9).propose().index, {"KEY": Conditional(25, {"staff": 25})})
     found = in_words(edit)
     found.consequences.append(Consequence(ConsequenceKind.MUTED, "", "Nobody is notified."))
     assert found.sentence() == "In force from today 01:00 until 09:00. Then back to 10."
@@ -258,9 +258,9 @@ def test_warnings_and_the_replaced_plan_are_not_in_the_sentence():
 
 
 def test_bar_takes_the_place_of_the_sentences_unless_a_setting_has_none():
-    assert shown(sale(20, 1, 9)) == [("timeline", "")]
-    assert shown(sale(20, 1, 9, FEE=6)) == [("timeline", "FEE"), ("timeline", "KEY")]
-    assert [kind for kind, _text in shown(sale(20, 1, 9, FEE=5))] == [
+    assert shown(temporary(20, 1, 9)) == [("timeline", "")]
+    assert shown(temporary(20, 1, 9, FEE=6)) == [("timeline", "FEE"), ("timeline", "KEY")]
+    assert [kind for kind, _text in shown(temporary(20, 1, 9, FEE=5))] == [
         "period",
         "returns",
         "returns",
@@ -268,14 +268,14 @@ def test_bar_takes_the_place_of_the_sentences_unless_a_setting_has_none():
     ]
 
 
-def test_sale_of_a_setting_with_an_idle_plan_says_so():
+def test_temporary_value_of_a_setting_with_an_idle_plan_says_so():
     config.set("KEY", 10, apply_at=at(3))
     assert line() == ("10", "its scheduled changes have no effect on visitors")
 
 
 def test_only_a_change_with_a_time_is_warned_of_a_missing_driver(monkeypatch):
     monkeypatch.setattr("raft_config.admin.change_preview.missing_driver", lambda: "No driver.")
-    assert in_words(sale(20, 1, 9)).warnings == ["No driver."]
+    assert in_words(temporary(20, 1, 9)).warnings == ["No driver."]
     assert in_words(ChangePlan({"KEY": 20})).warnings == []
 
 
