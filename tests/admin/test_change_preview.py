@@ -163,3 +163,10 @@ def test_end_for_the_present_value_says_which_value_returns(editor):
     config.LIMIT = 20
     saved = editor.send(LIMIT, expires_at=moment(hours=2))
     assert "The present value ends, and 10 returns." in text_of(saved)
+
+
+@pytest.mark.parametrize("time", ["apply_at", "expires_at"])
+def test_new_value_with_a_time_is_not_said_to_return(editor, time):
+    saved = text_of(editor.send(LIMIT, LIMIT="20", **{time: moment(hours=2)}))
+    assert "In force" in saved
+    assert "The present value ends" not in saved

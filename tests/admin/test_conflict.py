@@ -27,6 +27,13 @@ def test_conflict_shows_base_theirs_and_yours(editor, elsewhere):
     assert config.LIMIT == 77
 
 
+def test_conflict_shows_why_the_colleague_has_changed_it(editor):
+    data = editor.form(ORDERS)
+    config.set("LIMIT", 77, user="bob", comment="A second oven")
+    page = editor.post(ORDERS, changed(data, LIMIT="30"), status=409)
+    assert "“A second oven”" in text_of(page)
+
+
 def test_choosing_theirs_keeps_it_and_saves_the_rest(editor, elsewhere):
     data = editor.form(LOOK)
     elsewhere(SITE_NAME="Bakery")

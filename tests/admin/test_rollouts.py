@@ -6,9 +6,11 @@ import re
 from datetime import timedelta
 
 import pytest
+import time_machine
 from django.utils import timezone
 
 from raft_config import Conditional, config, history, rollouts
+from raft_config.node.node import get_node
 from raft_config.schema import Setting
 
 from ..support.html_forms import read_form
@@ -107,6 +109,34 @@ def test_giving_it_to_everybody_asks_first_while_the_guard_cannot_tell(editor):
     assert "It looks good" in history.latest()["LIMIT"].note.comment
 
 
+def test_last_step_is_paused_without_that_question(editor):
+    rollouts.start("LIMIT", 20, [("50 %", "1h")])
+    editor.post(PAGE, editor.form(PAGE) | {"action": "pause"})
+    assert rollouts.status("LIMIT").state == "paused"
+
+
+def test_page_of_the_step_before_gets_a_conflict_instead_of_that_question(editor):
+    rollouts.start("LIMIT", 20, [("10 %", "1h"), ("50 %", "1h")])
+    form = editor.form(PAGE)
+    rollouts.next_step("LIMIT")
+    assert "step 2 of 2" in press(editor, "next", 409, form)
+
+
+def test_that_question_is_asked_again_if_the_answer_lacks_a_required_reason(editor, settings):
+    rollouts.start("LIMIT", 20, [("50 %", "1h")])
+    declared = {"LIMIT": Setting(10, approval=True)}
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    question = editor.send(PAGE, 200, action="next")
+    assert question.context["problem"] is None
+
+    again = editor.send_again(question, 200)
+
+    assert "Finish the roll-out of LIMIT?" in text_of(again)
+    assert "Give the reason for this change." in text_of(again)
+    assert again.context["problem"]
+    assert again.text.count('name="comment"') == 1
+
+
 def test_answer_to_that_question_does_not_undo_a_take_back(editor):
     rollouts.start("LIMIT", 20, [("50 %", "1h")])
     question = editor.send(PAGE, 200, action="next")
@@ -169,6 +199,17 @@ def test_timeline_names_a_switch_off_and_its_end(editor):
     config.switch_off("LIMIT", comment="Slow")
     config.resume("LIMIT")
     assert re.search(r" Resumed\. .* Switched off for everybody\. Slow ", editor.text(PAGE))
+
+
+def test_timeline_does_not_mistake_the_end_of_an_interruption_for_its_own(editor):
+    rollouts.start("LIMIT", 20, [("50 %", "1d")])
+    end = timezone.now() + timedelta(hours=1)
+    config.set("LIMIT", Conditional(5), expires_at=end)
+    with time_machine.travel(end + timedelta(seconds=1)):
+        get_node().tick()
+        page = editor.text(PAGE)
+    assert "New value: 20 · Running" in page
+    assert "Ended at its scheduled time." not in page
 
 
 def test_step_for_a_group_that_does_not_exist_gets_a_warning(editor):

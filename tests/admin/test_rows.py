@@ -6,7 +6,7 @@ import pytest
 import time_machine
 from django.core.validators import MaxValueValidator, MinValueValidator
 
-from raft_config import Conditional, Setting, config, history
+from raft_config import Conditional, Setting, config, history, rollouts
 from raft_config.admin.change_preview import (
     EffectsInWords,
     without_repetitions,
@@ -244,6 +244,33 @@ def test_sentence_promises_no_return_if_one_of_the_settings_has_none():
     config.set("FEE", 7, apply_at=at(3))
     sentence = in_words(temporary(50, 2, 4, FEE=6)).sentence()
     assert sentence == "Scheduled from today 02:00 until today 04:00."
+
+
+def test_sentence_of_a_permanent_change_has_only_its_start():
+    assert in_words(temporary(20, 1, None)).sentence() == "In force from today 01:00."
+
+
+def test_sentence_does_not_say_in_force_while_the_setting_is_switched_off():
+    config.KEY = Conditional(10, {"staff": 1})
+    config.switch_off("KEY")
+    sentence = in_words(temporary(20, 1, 9)).sentence()
+    assert sentence == "Scheduled from today 01:00 until today 09:00."
+
+
+def test_sentence_names_a_rollout_that_returns_without_its_rules():
+    rollouts.start("KEY", 20, [("10 %", "1d")])
+    sentence = in_words(temporary(Conditional(5), None, 9)).sentence()
+    assert sentence.endswith("Then back to the roll-out of 20.")
+
+
+def test_sentence_writes_a_flag_with_choices_like_any_other_choice(declare):
+    declare(Setting(default=True, choices=[(True, "open"), (False, "closed")]))
+    assert in_words(temporary(False, None, 9)).sentence().endswith("Then back to open.")
+
+
+def test_sentence_does_not_quote_the_mask_of_a_secret_flag(declare):
+    declare(Setting(default=True, secret=True))
+    assert in_words(temporary(False, None, 9)).sentence().endswith("Then back to ********.")
 
 
 def test_warnings_and_the_replaced_plan_are_not_in_the_sentence():

@@ -10,9 +10,12 @@ from django.utils.html import strip_tags
 from raft_config import Conditional, config
 from raft_config.admin.changes import coming_step
 from raft_config.admin.forms.condition_field import ConditionInput
+from raft_config.admin.forms.vocabulary import vocabulary
 from raft_config.exceptions import AwaitingApprovalError
 from raft_config.history.change_summary import summarize
 from raft_config.schema import Setting
+from raft_config.state_machine.switching import off_text
+from raft_config.writing.building.command_builder import encoded
 from raft_config.writing.forecasting.differences import Difference
 
 from ..transcripts.pages import read_page
@@ -144,3 +147,37 @@ def test_only_a_long_rule_scrolls_in_the_review():
     assert long_rule.startswith('<span class="raft-long-rule"')
     assert strip_tags(long_rule).endswith("user99 Value: 1")
     assert "raft-long-rule" not in base
+
+
+@pytest.mark.parametrize(
+    ("old_salt", "new_salt", "has_other_visitors"),
+    [("a", "b", True), ("a", "a", False), ("", "b", False), ("a", "", False)],
+)
+def test_share_that_moves_to_other_visitors_is_summarized(old_salt, new_salt, has_other_visitors):
+    def with_salt(value, salt):
+        condition = "25 %" if salt else "staff"
+        return encoded({"LIMIT": Conditional(value, {condition: 3}, salt)})["LIMIT"]
+
+    step = coming_step("LIMIT", with_salt(10, old_salt), with_salt(11, new_salt))
+
+    assert step.needs_summary == has_other_visitors
+
+
+def test_long_rule_that_stays_the_same_is_not_summarized():
+    users = ", ".join(f"user{number}" for number in range(200))
+    before = Conditional(10, {f"user is {users}": 1})
+    assert not step_to(Conditional(11, before.cases), before).needs_summary
+    assert not step_to(before, before).needs_summary
+
+
+@pytest.mark.parametrize(("before", "after"), [(10, 11), (BEFORE, Conditional(11, BEFORE.cases))])
+def test_switch_that_comes_with_a_new_value_is_summarized(before, after):
+    name, old, new = Difference.of_values("LIMIT", before, after)
+    assert coming_step(name, old, off_text(new, new)).needs_summary
+    assert coming_step(name, off_text(old, old), new).needs_summary
+
+
+def test_builder_offers_several_inputs_only_for_comparisons_with_a_list(rf):
+    groups = vocabulary(rf.get("/"))["vocabulary"]["operatorGroups"]
+    assert "is one of" in groups["lists"]
+    assert "at least" not in groups["lists"]

@@ -86,6 +86,19 @@ def test_switch_off_says_that_it_lasts_and_what_visitors_will_not_get(editor):
     assert f"Needs attention {row}" in editor.text(LIST)
 
 
+def test_switch_off_counts_the_missed_changes_that_it_does_not_name(editor):
+    for number in range(10, 20, 2):
+        config.set("BANNER", True, apply_at=day(number), expires_at=day(number + 1))
+    warning, _success = messages_of(editor.post(OFF + "BANNER", button_form(editor)))
+    assert warning.endswith(f"; and {5 - warning.count('“on” from')} more.")
+
+
+def test_switch_off_has_no_warning_if_visitors_miss_nothing(editor):
+    config.set("OPEN", False, apply_at=day(12))
+    (message,) = messages_of(editor.post(OFF + "OPEN", button_form(editor)))
+    assert message.startswith("Saved: OPEN is switched off")
+
+
 def test_switch_off_that_hides_no_scheduled_value_needs_no_attention(editor):
     config.set("OPEN", False, apply_at=day(12))
     config.switch_off("OPEN")
@@ -105,6 +118,13 @@ def test_main_action_of_a_temporary_value_ends_it_and_keeps_the_next_one(editor)
     editor.send(end_url)
     spans = history.timeline("BANNER").spans
     assert [span.state.in_force for span in spans] == [False, True, False]
+
+
+def test_temporary_value_that_is_switched_off_has_resume_as_its_main_action(editor):
+    index = config.set("BANNER", True, expires_at=day(8))
+    config.switch_off("BANNER")
+    page = markup_of(editor.get(f"{EDIT}?name=BANNER"))
+    assert page.index("Resume") < page.index(f"{SCHEDULES}{index}/end/")
 
 
 def test_temporary_value_with_rules_keeps_the_red_button(editor):

@@ -83,3 +83,22 @@ def test_import_warns_that_it_empties_a_secret(editor, tmp_path):
     path = tmp_path / "site.env"
     path.write_bytes(b"KEY=\n")
     assert EMPTIED in run("import", path, "--dry-run").lines
+
+
+def test_program_that_empties_a_secret_gets_a_warning(caplog):
+    config.KEY = "hunter2"
+    config.KEY = ""
+    assert EMPTIED in caplog.messages
+
+
+def test_secret_that_this_node_cannot_decrypt_is_not_taken_for_empty(settings):
+    config.KEY = "hunter2"
+    other_keys = ["another key for the tests, which is long enough too"]
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "ENCRYPTION_KEYS": other_keys}
+    assert ChangePlan({"KEY": ""}).effects().warnings == {"KEY": EMPTIED}
+
+
+def test_admin_resets_a_secret_without_asking(editor):
+    config.KEY = "hunter2"
+    editor.send(f"{EDIT}?name=KEY", reset__KEY="on")
+    assert config.KEY == ""

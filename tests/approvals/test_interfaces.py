@@ -250,6 +250,16 @@ def test_list_tells_the_author_of_a_declined_request_until_the_next_one(ada, bob
     assert note not in author.text(LIST)
 
 
+def test_list_shows_the_newer_of_two_declined_requests_despite_an_earlier_change(ada, bob):
+    with approvals.without_approval("Agreed"):
+        config.PRICE = 11
+    older = ask(PRICE=12)
+    newer = ask(PRICE=13)
+    approvals.decline(newer, user=bob)
+    approvals.decline(older, user=bob)
+    assert f"Request {newer} of ada was declined" in Browser(ada).text(LIST)
+
+
 def test_declined_request_leaves_the_list_after_a_week_or_a_change(ada, bob):
     author = Browser(ada)
     approvals.decline(ask(PRICE=12, CARDS=False), user=bob)
