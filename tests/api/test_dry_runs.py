@@ -145,6 +145,13 @@ def test_option_in_the_body_of_a_delete_is_noticed_with_the_content_type_of_curl
     assert api("DELETE", "MAX_ITEMS/", body, content_type=form).status_code == status
 
 
+def test_body_that_is_a_list_is_not_searched_for_the_option(api):
+    config.MAX_ITEMS = 30
+    assert api("POST", "import/", ["dry_run"]).status_code == 400
+    assert api("DELETE", "MAX_ITEMS/", ["dry_run"]).status_code == 200
+    assert config.source("MAX_ITEMS") == "default"
+
+
 def test_option_in_the_url_of_a_put_is_pointed_to_the_body(api):
     refusal = problem(api.put("MAX_ITEMS/?dry_run=true", {"value": 30}), 400, "invalid")
     assert "belong in its body" in refusal["errors"]["dry_run"][0]

@@ -108,6 +108,16 @@ def test_users_are_copied_by_name_and_one_without_is_mentioned(site):
     assert rules("PLAN") == ["customer is one of 4, 5"]
 
 
+@pytest.mark.parametrize(
+    ("cookie", "note"),
+    [("dwf_%s", "keeps waffle's answer"), ("flag_%s", "has other visitors than in waffle")],
+)
+def test_share_says_whether_visitors_keep_their_answer(site, settings, cookie, note):
+    settings.WAFFLE_COOKIE = cookie
+    site.Flag.objects.create(name="plan", percent=10)
+    assert note in run("import_waffle").out
+
+
 def test_second_import_compares_the_rules_too(site):
     site.Flag.objects.create(name="plan", superusers=False, authenticated=True)
     run("import_waffle")
@@ -476,6 +486,17 @@ def test_imported_switches_keep_their_value_when_the_defaults_are_edited(site, s
     assert run("import_waffle", "--overwrite").lines[-1] == "Nothing to copy"
 
 
+def test_import_replaces_an_unreadable_value_although_the_default_equals_the_switch(site, settings):
+    declare(settings, CLOSED="")
+    config.CLOSED = "on Mondays"
+    declare(settings, CLOSED=False)
+    apps.get_model("waffle.Switch").objects.create(name="closed", active=False)
+
+    run("import_waffle", "--overwrite")
+
+    assert config.source("CLOSED") == "cluster"
+
+
 def test_second_import_says_that_a_switch_has_changed_in_waffle(site, settings):
     switches = apps.get_model("waffle.Switch").objects
     switches.create(name="closed", active=False)
@@ -558,6 +579,30 @@ def test_name_that_gets_two_answers_from_waffle_is_mentioned(site, settings):
     output = run("import_waffle", "--dry-run").out
     assert "what it answers: BOTH." in output
     assert re.findall(r"manage.py:(\d): waffle has .* only in another", output) == ["4", "5"]
+
+
+def test_switch_and_sample_that_are_read_as_such_are_not_mentioned(site, settings):
+    declare(settings, CLOSED=False, LOGGED=False, MOVED=False, SIZE=3)
+    apps.get_model("waffle.Switch").objects.create(name="closed", active=True)
+    apps.get_model("waffle.Sample").objects.create(name="logged", percent=100)
+    write_code(
+        "waffle.switch_is_active('closed'), waffle.sample_is_active('logged')",
+        "raft_config.flags.flag_is_active(request, 'closed')",
+        "raft_config.flags.flag_is_active(request, 'moved')",
+        "switch_is_active(name)  # the project's own function",
+    )
+    output = run("import_waffle", "--dry-run").out
+    assert "CLOSED: false -> true" in output
+    assert "manage.py" not in output
+    assert "keep their default" not in output
+
+
+def test_flag_without_a_row_is_found_in_a_jinja_template(site, settings):
+    declare(settings, BETA=True)
+    write_code()
+    Path("page.html").write_text("{% if waffle.flag('beta') or waffle.flag() %}")
+    assert "page.html:1: the flag's name cannot be read" in run("import_waffle").out
+    assert config.BETA is False
 
 
 def test_dry_run_lists_each_call_of_waffle_whose_name_it_cannot_read(site):

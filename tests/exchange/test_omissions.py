@@ -7,6 +7,7 @@ import json
 import re
 
 import pytest
+from django import forms
 from django.contrib.auth.models import User
 from django.core.management import call_command
 from django.utils import timezone
@@ -104,6 +105,23 @@ def test_export_that_leaves_nothing_out_says_nothing(root, caplog):
     caplog.clear()
     exchange.export(["LASTING", "TOKEN"], with_secrets=True)
     assert caplog.messages == []
+
+
+def test_rollout_is_named_only_if_its_setting_is_in_the_file(settings, caplog):
+    password = Setting("", type=lambda: forms.CharField(widget=forms.PasswordInput))
+    declared = {"FEE": Setting(0), "PASSWORD": password}
+    settings.RAFT_CONFIG = settings.RAFT_CONFIG | {"SETTINGS": declared}
+    rollouts.start("FEE", 5, [("10 %", "1h")])
+    rollouts.start("PASSWORD", "hunter2", [("10 %", "1h")])
+    viewer = User.objects.create(username="eve", is_staff=True)
+    viewer.user_permissions.add(permission("view_storedvalue"))
+
+    exchange.export(user=viewer)
+
+    assert left_out(caplog.text) == {
+        "current step of these roll-outs": "FEE",
+        "these secrets": "PASSWORD",
+    }
 
 
 def test_stored_value_that_the_environment_overrides_is_named(settings, monkeypatch, caplog):

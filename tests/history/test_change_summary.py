@@ -228,3 +228,19 @@ def test_rollout_that_comes_back_at_a_later_step_is_continued():
         str(summarize("SIZE", None, history.latest()["SIZE"].new))
         == "Roll-out continued; added 50 %: 30"
     )
+
+
+def test_end_of_a_temporary_value_mentions_no_rollout_if_there_was_none():
+    assert summarize("SIZE", stored("SIZE", 30), stored("SIZE", 25), is_expiry=True) == "30 → 25"
+
+
+def test_rule_that_stays_is_not_taken_for_the_edit_of_a_similar_one():
+    old = stored("SIZE", (20, {"5 %": 30, "10 %": 30}))
+    new = stored("SIZE", (20, {"5 %": 30, "25 %": 30}))
+    assert "10 % → 25 %" in summarize("SIZE", old, new)
+
+
+def test_new_value_for_everybody_before_the_last_step_does_not_finish_a_rollout():
+    rollouts.start("SIZE", 30, [("10 %", "1h"), ("50 %", "1h")])
+    config.SIZE = Conditional(30)
+    assert "roll-out stopped" in last("SIZE").lower()

@@ -198,3 +198,16 @@ def test_request_for_a_step_is_translated(history_in_german, settings, admin_use
 def test_sentences_of_an_approval_an_undo_and_an_emergency_are_translated(stored, shown):
     note = Note(1.0, origin="admin", comment=stored)
     assert comments.comment_in_words(note, expected=comments.ROLLOUT_ACTIONS) == shown
+
+
+@pytest.mark.parametrize("typed", ["Undoes the change of my colleague.", "Step one of two: ask"])
+def test_typed_sentence_with_words_in_place_of_a_time_or_number_stays(typed):
+    with translation.override("de"):
+        assert translate_generated(typed) == typed
+
+
+def test_reason_of_a_scheduled_change_stays_although_a_rollout_could_have_it(history_in_german):
+    tomorrow = timezone.now() + timedelta(days=1)
+    config.set("FEE", 6, apply_at=tomorrow, comment="Roll-out finished.")
+
+    assert "Roll-out finished." in history_in_german()

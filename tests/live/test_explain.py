@@ -87,3 +87,18 @@ def test_list_shows_all_values_of_one_visitor():
     (row,) = run("list", "--with", "language=de", "--changed", "--json").json
     assert (row["value"], row["condition"], row["is_certain"]) == (1, "language is de", True)
     assert "There is no user bob" in run("list", "--user", "bob").error
+
+
+@pytest.mark.parametrize("salt", ["", "spring"])
+def test_overridden_share_is_explained_with_the_salt_that_a_read_uses(salt):
+    users = [f"user{number}" for number in range(30)]
+    with override_config(FEE=Conditional(6, {"50 %": 0}, salt)):
+        explained = [config.explain("FEE", user=user).value for user in users]
+        assert explained == [config.context(user=user).FEE for user in users]
+    assert set(explained) == {0, 6}
+
+
+def test_json_has_null_where_no_condition_decides():
+    rows = run("list", "--user", "ada", "--json").json
+    conditions = {row["name"]: row["condition"] for row in rows}
+    assert conditions == {"FEE": "staff", "TAGS": None, "KEY": None}

@@ -6,11 +6,13 @@ import signal
 import socket
 import sys
 from concurrent.futures import ThreadPoolExecutor
+from contextvars import ContextVar, copy_context
 from pathlib import Path
 
 import django
 import pytest
 import requests
+from asgiref.local import Local
 from django.core.mail import EmailMessage
 from django.db import close_old_connections, connection
 from django.db.utils import ConnectionHandler
@@ -181,3 +183,25 @@ def test_lazy_object_is_evaluated_only_on_request():
 def test_no_request_is_one_of_drf_while_that_is_not_imported(monkeypatch):
     monkeypatch.delitem(sys.modules, "rest_framework.request", raising=False)
     assert not compat.is_api_request(object())
+
+
+def test_another_context_is_adopted_with_its_locals():
+    local = Local()
+    context = copy_context()
+    context.run(setattr, local, "plan", "pro")
+    assert not hasattr(local, "plan")
+
+    compat.adopt_context(context)
+
+    assert local.plan == "pro"
+
+
+def test_context_variable_is_adopted_without_the_help_of_asgiref(monkeypatch):
+    monkeypatch.setattr(compat, "asgiref_sync", object())
+    zone = ContextVar("zone", default="UTC")
+    context = copy_context()
+    context.run(zone.set, "Europe/Zurich")
+
+    compat.adopt_context(context)
+
+    assert zone.get() == "Europe/Zurich"

@@ -326,6 +326,8 @@ def test_clause_says_whether_the_first_release_could_read_it(text, is_new):
     [
         ("10 % of plan", "For 10 % of plan: on", "10 % of plan"),
         ("staff and 10 %", "For staff and 10 % of visitors: on", "“staff and 10 %”"),
+        ("plan is pro", "If plan is pro: on", "“plan is pro”"),
+        ("group is not Beta", "If group is not Beta: on", "“group is not Beta”"),
         ("paying", "For paying: on", "“paying”"),
         ("not paying", "For not paying: on", "“not paying”"),
     ],
