@@ -7,6 +7,7 @@ import json
 import pytest
 from django.utils.safestring import mark_safe
 
+from raft_config.admin.differences import inline_difference
 from raft_config.schema.differences import difference, shortened
 
 OLD = "Good morning. We open at eight, and the bread is warm until nine. Ask for the rolls."
@@ -23,6 +24,12 @@ def test_long_texts_are_compared_by_word():
         "Good morning. We open at [-eight-][+seven+], and the bread is warm until nine. "
         "Ask for the [-rolls-][+cakes+]."
     )
+
+
+def test_arrow_leads_to_a_replacement_and_does_not_follow_a_removed_word():
+    shorter = OLD.replace("Good morning", "Good")
+    assert inline_difference(difference(OLD, NEW)).count("→") == 2
+    assert inline_difference(difference(OLD, shorter)).count("→") == 0
 
 
 def test_words_that_follow_each_other_are_one_difference():

@@ -273,3 +273,11 @@ def test_declined_request_leaves_the_list_after_a_week_or_a_change(ada, bob):
 def test_approver_is_warned_of_a_space_in_a_secret(bob):
     number = ask(TOKEN="hunter2 ")
     assert "TOKEN begins or ends with a space" in Browser(bob).text(f"{REQUESTS}{number}/")
+
+
+def test_stale_does_not_list_a_request_as_a_scheduled_change(deploy):
+    with approvals.without_approval("Agreed"):
+        config.PRICE = 11
+    ask(PRICE=12)
+    deploy({"PRICE": None})
+    assert run("stale", "--json").json == {"stale": ["PRICE"], "renamed": {}}

@@ -1025,3 +1025,15 @@ def test_write_that_bypasses_initial_unexpectedly_is_logged(caplog):
     assert "before its flag was checked" not in caplog.text
     assert_closed(method="POST", Shortcut="yes")
     assert "Shortcut handled a POST request before its flag was checked" in caplog.text
+
+
+def test_write_that_dispatch_has_refused_by_itself_is_not_logged(caplog):
+    class ReadOnly(Api):
+        def dispatch(self, request):
+            if request.method == "POST":
+                return HttpResponse(status=503)
+            return super().dispatch(request)
+
+    serve(in_urls(ReadOnly, unchanged, unchanged))
+    assert_closed(method="POST")
+    assert "before its flag was checked" not in caplog.text

@@ -141,3 +141,9 @@ def test_rule_with_its_own_unknown_field_does_not_get_the_stored_one():
     labelled = value([*BOB, {"label": "New"}])
     config.KEY = Conditional("bank", state_in("KEY", encoded(labelled)).cases)
     assert stored("KEY") == labelled
+
+
+def test_masked_rule_keeps_its_value_when_the_base_value_is_repaired():
+    store({"KEY": value(["staff", "gold"], value="wallet")})
+    config.KEY = "cash"
+    assert stored("KEY") == value(["staff", "gold"], value="cash")

@@ -167,6 +167,12 @@ def test_a_confirmed_restore_does_not_leave_out_what_this_node_has_missed(cluste
     assert (config.PRICE, config.OTHER) == (30, 0)
 
 
+def test_the_api_starts_a_rollout_from_a_value_that_this_node_has_missed(behind, ada):
+    body = {"value": 30, "steps": [{"if": "staff", "duration": "1h"}]}
+    post(ada, "PRICE/rollout/", body)
+    assert (config.PRICE, config.context(staff=True).PRICE) == (99, 30)
+
+
 def test_pruning_finds_a_stale_value_that_this_node_has_missed(cluster):
     cluster.log.append(Entry(2, 1, put("GONE", declared()["PRICE"].encode(1))))
     assert run("stale", "--prune", "--json").json["stale"] == ["GONE"]
