@@ -109,20 +109,20 @@ def test_giving_it_to_everybody_asks_first_while_the_guard_cannot_tell(editor):
     assert "It looks good" in history.latest()["LIMIT"].note.comment
 
 
-def test_last_step_is_paused_without_that_question(editor):
+def test_last_step_is_paused_without_a_confirmation(editor):
     rollouts.start("LIMIT", 20, [("50 %", "1h")])
     editor.post(PAGE, editor.form(PAGE) | {"action": "pause"})
     assert rollouts.status("LIMIT").state == "paused"
 
 
-def test_page_of_the_step_before_gets_a_conflict_instead_of_that_question(editor):
+def test_page_of_the_step_before_gets_a_conflict_instead_of_a_confirmation(editor):
     rollouts.start("LIMIT", 20, [("10 %", "1h"), ("50 %", "1h")])
     form = editor.form(PAGE)
     rollouts.next_step("LIMIT")
     assert "step 2 of 2" in press(editor, "next", 409, form)
 
 
-def test_that_question_is_asked_again_if_the_answer_lacks_a_required_reason(editor, settings):
+def test_confirmation_to_finish_is_shown_again_if_a_required_reason_is_missing(editor, settings):
     rollouts.start("LIMIT", 20, [("50 %", "1h")])
     declared = {"LIMIT": Setting(10, approval=True)}
     settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}

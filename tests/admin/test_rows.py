@@ -4,6 +4,7 @@ import datetime as dt
 
 import pytest
 import time_machine
+from django import forms
 from django.core.validators import MaxValueValidator, MinValueValidator
 
 from raft_config import Conditional, Setting, config, history, rollouts
@@ -247,7 +248,8 @@ def test_sentence_promises_no_return_if_one_of_the_settings_has_none():
 
 
 def test_sentence_of_a_permanent_change_has_only_its_start():
-    assert in_words(temporary(20, 1, None)).sentence() == "In force from today 01:00."
+    plan = ChangePlan({"KEY": 20}, apply_at=at(1))
+    assert in_words(plan).sentence() == "In force from today 01:00."
 
 
 def test_sentence_does_not_say_in_force_while_the_setting_is_switched_off():
@@ -268,8 +270,11 @@ def test_sentence_writes_a_flag_with_choices_like_any_other_choice(declare):
     assert in_words(temporary(False, None, 9)).sentence().endswith("Then back to open.")
 
 
-def test_sentence_does_not_quote_the_mask_of_a_secret_flag(declare):
-    declare(Setting(default=True, secret=True))
+def test_sentence_does_not_quote_the_mask_of_a_flag(declare):
+    def masked_field():
+        return forms.BooleanField(required=False, widget=forms.PasswordInput)
+
+    declare(Setting(default=True, type=masked_field))
     assert in_words(temporary(False, None, 9)).sentence().endswith("Then back to ********.")
 
 
@@ -295,7 +300,7 @@ def test_bar_takes_the_place_of_the_sentences_unless_a_setting_has_none():
     ]
 
 
-def test_temporary_value_of_a_setting_with_an_idle_plan_says_so():
+def test_row_says_that_a_scheduled_change_has_no_effect():
     config.set("KEY", 10, apply_at=at(3))
     assert line() == ("10", "its scheduled changes have no effect on visitors")
 

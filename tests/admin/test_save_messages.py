@@ -90,7 +90,7 @@ def test_switch_off_counts_the_missed_changes_that_it_does_not_name(editor):
     for number in range(10, 20, 2):
         config.set("BANNER", True, apply_at=day(number), expires_at=day(number + 1))
     warning, _success = messages_of(editor.post(OFF + "BANNER", button_form(editor)))
-    assert warning.endswith(f"; and {5 - warning.count('“on” from')} more.")
+    assert warning.endswith("; and 2 more.")
 
 
 def test_switch_off_has_no_warning_if_visitors_miss_nothing(editor):
