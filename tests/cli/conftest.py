@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import datetime as dt
+import importlib
 import io
 import json
 import re
@@ -14,14 +15,19 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
+from django.apps import apps
+from django.core.cache import cache
 from django.core.management import call_command
 from django.core.management.base import CommandError
 from django.core.validators import MaxValueValidator
+from django.db import connection
+from django.test import override_settings
 
 from raft_config.schema import Setting
 
 ROOT = Path(__file__).resolve().parent.parent.parent
 DATABASE_BACKEND = "constance.backends.database.DatabaseBackend"
+WAFFLE_APP = "tests.support.waffle_site"
 
 SETTINGS = {
     "SITE_NAME": Setting("Shop", group="Looks"),
@@ -127,3 +133,27 @@ def project(tmp_path):
         return [SimpleNamespace(**row) for row in json.loads(ended.stdout)]
 
     return run
+
+
+@pytest.fixture
+def site(settings, monkeypatch, tmp_path):
+    """The models of a site with waffle. It has no admin, because waffle would register with it."""
+    monkeypatch.chdir(tmp_path)  # a dry run searches the project's code
+    contrib = [f"django.contrib.{name}" for name in ("contenttypes", "auth", "sessions")]
+    settings.WAFFLE_FLAG_MODEL = "waffle_site.Flag"
+    settings.RAFT_CONFIG = settings.RAFT_CONFIG | {
+        "SETTINGS": {name: Setting(default=False) for name in ("NEW_CHECKOUT", "FOR_ALL", "PLAN")},
+        "CONTEXT": f"{WAFFLE_APP}.pages.context",
+    }
+    with override_settings(INSTALLED_APPS=[*contrib, "raft_config", "waffle", WAFFLE_APP]):
+        apps.clear_cache()  # or users would not know their flags
+        names = ("waffle.Switch", "waffle.Sample", "waffle_site.Customer", "waffle_site.Flag")
+        models = [apps.get_model(name) for name in names]
+        with connection.schema_editor() as editor:
+            for model in models:
+                editor.create_model(model)
+        yield importlib.import_module(f"{WAFFLE_APP}.models")
+        with connection.schema_editor() as editor:
+            for model in reversed(models):
+                editor.delete_model(model)
+    cache.clear()
