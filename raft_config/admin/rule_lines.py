@@ -10,7 +10,7 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_lazy
 
 from ..history.comparison import DisplayValue, Rule, Side, edited_rules
-from ..schema.conditions.localized import phrase
+from ..schema.conditions.phrases import phrase
 from ..schema.differences import NEW, OLD, SAME, Part, difference
 from .differences import inline_difference
 

@@ -26,7 +26,7 @@ from ..live.rollout import Rollout
 from ..live.setting_state import SettingState, state_in
 from ..schema import MASK, Setting, display, shorten
 from ..schema.conditions import Condition
-from ..schema.conditions.localized import audience, phrase
+from ..schema.conditions.phrases import audience, phrase
 from ..schema.differences import NEW, OLD, SAME, Part, difference, shortened
 from .comparison import MAX_SHORT, DisplayValue, Side, edited_rules, side_of
 

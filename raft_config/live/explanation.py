@@ -15,7 +15,7 @@ from .. import permissions
 from ..exceptions import InvalidCommandError, noop
 from ..schema import MASK, Conditional, Setting, declared, display, own
 from ..schema.conditions.conditional import ALL, NODE, Clause, Condition, parse_condition
-from ..schema.conditions.localized import clause_phrase, phrase
+from ..schema.conditions.phrases import phrase
 from ..schema.resolution import declared_salt
 from ..schema.stored_values import is_readable_rule, rule_problem
 from .attributes import USER_ATTRIBUTES, user_model
@@ -209,7 +209,7 @@ def _check_comparisons(condition: Condition, visitor: Visitor) -> _Check:
         if _is_unknown(clause.attribute, visitor):
             unknown.add(clause.attribute)
         elif not holds:
-            facts = {"condition": clause_phrase(clause), "who": _visitor_name(visitor)}
+            facts = {"condition": clause.phrase, "who": _visitor_name(visitor)}
             return _Check(
                 holds=False, reason=_("“%(condition)s” does not hold for %(who)s") % facts
             )
@@ -292,7 +292,7 @@ def _assumptions(conditional: Conditional, visitor: Visitor) -> Iterator[str]:
     for name in sorted(missing & {"language", "site", NODE}):
         if attribute := visitor.attribute(name):
             first = attribute[0] if isinstance(attribute, list) else attribute
-            yield clause_phrase(Clause(name, "is", (str(first),)))
+            yield Clause(name, "is", (str(first),)).phrase
 
 
 def find_user(username: str, reader: Any = None) -> Any:

@@ -18,8 +18,8 @@ from raft_config import Setting
 from raft_config.schema import Conditional, SchemaError
 from raft_config.schema.conditions import Clause, Condition, parse_condition
 from raft_config.schema.conditions.checks import distinct_conditions
-from raft_config.schema.conditions.localized import audience
 from raft_config.schema.conditions.mistakes import guess_intended_condition
+from raft_config.schema.conditions.phrases import audience
 from raft_config.schema.conditions.redundancy import MAX_COMPARED, redundant_rules
 
 Plan = Enum("Plan", {"PRO": "pro", "SEATS": 5, "NONE": 0})

@@ -22,7 +22,7 @@ from ...live.setting_state import SettingState, is_take_back
 from ...rollouts.dismissals import TAKE_BACK_SECONDS, is_dismissed
 from ...rollouts.progress import RolloutStatus, status
 from ...schema import Conditional, Setting, display, display_text, for_everybody, label_of, shorten
-from ...schema.conditions.localized import phrase
+from ...schema.conditions.phrases import phrase
 from ...state_machine import ChangeRequest, Value
 from ...writing.forecasting.missing_names import missing_names
 from ..changes import Author, author_of, author_of_change, value_display

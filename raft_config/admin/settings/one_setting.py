@@ -20,7 +20,7 @@ from ...live.explanation import Explanation, described_visitor, explain, explain
 from ...live.setting_state import state_in
 from ...schema import Conditional, display
 from ...schema.conditions import parse_condition
-from ...schema.conditions.localized import phrase
+from ...schema.conditions.phrases import phrase
 from ...writing.building.command_builder import with_conditions
 from ...writing.forecasting.advice import warnings_about
 from ...writing.forecasting.rule_warnings import order_warnings, redundancy_warnings

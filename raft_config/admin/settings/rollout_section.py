@@ -17,7 +17,7 @@ from ...live.setting_state import SettingState, before_and_after, is_rule_edit
 from ...rollouts.guard import GuardOutcome
 from ...rollouts.progress import FINISHED, INTERRUPTED, STATES, TAKEN_BACK, RolloutStatus, status
 from ...schema.conditions import parse_condition
-from ...schema.conditions.localized import phrase
+from ...schema.conditions.phrases import phrase
 from ...schema.formatting import duration_in_words
 from ...state_machine import Origin, Record
 from ...storage.tallies import Point

@@ -2,8 +2,8 @@
 
 `operators` has the table of all comparisons. `conditional` defines the syntax of conditions and
 evaluates them, using `comparisons` and `operands`. `checks` rejects conditions that cannot work as
-written, `mistakes` guesses what a suspicious condition was meant to say, and `localized` translates
-conditions for display.
+written, `mistakes` guesses what a suspicious condition was meant to say, and `phrases` describes
+conditions in the words of `localized`.
 """
 
 from .conditional import SHARE, Clause, Condition, Conditional, for_everybody, parse_condition

@@ -141,6 +141,15 @@ class Clause:
         """The operands as they are typed."""
         return ", ".join(map(_quoted, self.operands))
 
+    @property
+    def phrase(self) -> str:
+        """The clause in the reader's language."""
+        from .localized import comparison_phrase, share_phrase  # noqa: PLC0415 - only for display
+
+        if self.is_share:
+            return share_phrase(*self.operands)
+        return comparison_phrase(self.attribute, self.operator, self.listed)
+
     @cached_property
     def lookup(self) -> Operands:
         from .operands import Operands  # noqa: PLC0415 - a site without conditions needs none
@@ -230,14 +239,14 @@ class Condition:
 
     def in_words(self, value: str) -> str:
         """Describe the condition with a value: “For staff: on”, “If country is CH: on”."""
-        from .localized import all_of, clause_phrase  # noqa: PLC0415 - only needed for display
+        from .localized import all_of  # noqa: PLC0415 - only needed for display
 
         phrases = []
         for clause in self.clauses:
             if clause.is_share and not self.share_of:
                 phrases.append(_("%s of visitors") % clause)
             else:
-                phrases.append(clause_phrase(clause))
+                phrases.append(clause.phrase)
         visitors = all_of(phrases)
         if self.clauses[0].operands and not self.clauses[0].is_share:
             return _("If %(condition)s: %(value)s") % {"condition": visitors, "value": value}

@@ -1,18 +1,15 @@
-"""Translates conditions for display. The typed and stored syntax is always English."""
+"""Translates the words of conditions. The typed and stored syntax is always English."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from functools import reduce
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_lazy
 
-from .operators import NAMING, OPERATORS
-
-if TYPE_CHECKING:
-    from .conditional import Clause, Condition
+from .operators import OPERATORS
 
 COMPARISONS: Final = {name: operator.label for name, operator in OPERATORS.items()}
 """Each operator of a `Clause`, in the reader's language."""
@@ -36,7 +33,7 @@ _IN_A_SENTENCE: Final[Mapping[str, Any]] = {
     "site": gettext_lazy("site"),
     "node": gettext_lazy("node"),
 }
-_PEOPLE: Final[Mapping[tuple[str, str], Any]] = {
+PEOPLE: Final[Mapping[tuple[str, str], Any]] = {
     ("staff", ""): gettext_lazy("staff"),
     ("staff", "not"): gettext_lazy("all but staff"),
     ("superuser", ""): gettext_lazy("superusers"),
@@ -46,11 +43,6 @@ _PEOPLE: Final[Mapping[tuple[str, str], Any]] = {
 }
 
 
-def phrase(condition: Condition) -> str:
-    """The whole condition: “staff and language is de”, “10 %”."""
-    return all_of(map(clause_phrase, condition.clauses))
-
-
 def all_of(phrases: Iterable[str]) -> str:
     # Django's own catalogue has a plain "and", which would then be translated even in languages
     # that this app has no catalogue for.
@@ -58,34 +50,25 @@ def all_of(phrases: Iterable[str]) -> str:
     return reduce(lambda first, second: text % {"first": first, "second": second}, phrases)
 
 
-def clause_phrase(clause: Clause) -> str:
-    name = clause.attribute
-    operator = clause.operator
-    operands = clause.operands
-    if clause.is_share:
-        share = f"{operands[0]} %"
-        if len(operands) == 1:
-            return share
-        facts = {"share": share, "attribute": _IN_A_SENTENCE.get(operands[1], operands[1])}
-        return _("%(share)s of %(attribute)s") % facts
-    if people := _PEOPLE.get((name, operator)):
+def share_phrase(percentage: str, attribute: str = "") -> str:
+    """A share of the visitors, or of an attribute: “10 %”, “10 % of tenant”."""
+    share = f"{percentage} %"
+    if not attribute:
+        return share
+    facts = {"share": share, "attribute": _IN_A_SENTENCE.get(attribute, attribute)}
+    return _("%(share)s of %(attribute)s") % facts
+
+
+def comparison_phrase(attribute: str, operator: str, listed_operands: str) -> str:
+    """One comparison: “anonymous visitors”, “language is de”."""
+    if people := PEOPLE.get((attribute, operator)):
         return str(people)
-    name = str(_IN_A_SENTENCE.get(name, name))
+    name = str(_IN_A_SENTENCE.get(attribute, attribute))
     if not operator:
         return name
     if operator == "not":
         return _("not %s") % name
-    return f"{name} {COMPARISONS[operator]} {clause.listed}".rstrip()
-
-
-def audience(condition: Condition) -> str:
-    """Describe a condition's audience in words that can follow “for”: “Beta testers”, “25 %”."""
-    clause, *others = condition.clauses
-    if not others and (clause.is_share or (clause.attribute, clause.operator) in _PEOPLE):
-        return clause_phrase(clause)
-    if not others and clause.attribute in ("group", "user") and clause.operator in NAMING:
-        return ", ".join(_("“%s”") % name if "," in name else name for name in clause.operands)
-    return _("“%s”") % phrase(condition)
+    return f"{name} {COMPARISONS[operator]} {listed_operands}".rstrip()
 
 
 def joined(words: Sequence[str]) -> str:

@@ -12,8 +12,9 @@ from django.utils.translation import ngettext
 from ..shortening import shorten
 from ..wording import isolated
 from .conditional import Conditional, parse_condition
-from .localized import audience, joined
+from .localized import joined
 from .named_users import overridden_rules
+from .phrases import audience
 
 MAX_AUDIENCE: Final = 50
 MAX_NAMED: Final = 3

@@ -28,7 +28,7 @@ from ...live.rollout import Rollout
 from ...live.setting_state import SettingState, is_rule_edit, state_in
 from ...schema.conditions import parse_condition
 from ...schema.conditions.conditional import Condition
-from ...schema.conditions.localized import phrase
+from ...schema.conditions.phrases import phrase
 from ...state_machine import CancelSchedule, Command, has_conditions, is_internal
 from .advice import warnings_about, warnings_about_steps
 from .consequences import (

@@ -17,8 +17,9 @@ from ...live.setting_state import SettingState, state_in
 from ...schema import Conditional, setting_of, shorten
 from ...schema.conditions import parse_condition
 from ...schema.conditions.conditional import Condition
-from ...schema.conditions.localized import audience, joined
+from ...schema.conditions.localized import joined
 from ...schema.conditions.named_users import overridden_rules
+from ...schema.conditions.phrases import audience
 from ...schema.conditions.redundancy import redundant_rules
 from ...schema.stored_values import rule_problems
 from ...schema.strict_json import UnreadableValue
