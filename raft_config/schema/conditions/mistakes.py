@@ -15,6 +15,7 @@ from typing import Final
 from ...exceptions import SchemaError
 from .comparisons import is_limit
 from .conditional import FLAGS, Clause, Condition, parse_condition
+from .hidden_lists import split_cells_and_ids, split_pasted_list
 from .operands import network_in
 from .operators import EQUALITIES, HAS_VALUE, NEGATIONS, OPPOSITES, ORDERS
 
@@ -36,7 +37,8 @@ def guess_intended_condition(clause: Clause, operand: str) -> str:
     """Return the condition that was probably meant, or "" if the operand looks like a value."""
     if operand.isdecimal():  # fast path: long lists are mostly ids
         return ""
-    guesses: list[Callable[[Clause, str], Clause | Condition | None]] = [_as_pattern]
+    guesses: list[Callable[[Clause, str], Clause | Condition | None]]
+    guesses = [_as_pattern, _as_several_values]
     if clause.operator in EQUALITIES:
         guesses = [
             _as_two_parts,
@@ -45,6 +47,7 @@ def guess_intended_condition(clause: Clause, operand: str) -> str:
             _as_comparison,
             _as_range,
             _as_list,
+            _as_one_quoted_value,
             *guesses,
         ]
     for guess in guesses:
@@ -122,8 +125,33 @@ def _as_list(clause: Clause, operand: str) -> Clause | None:
         return None
     listed = re.sub(opening, "", "\n".join(clause.operands))
     stripped = [part.strip(" \r[]{}()'") for part in re.split(r"[\n;]", listed)]
-    parts = tuple(part for part in stripped if part)
-    return _negate_like(clause, Clause(clause.attribute, "is one of", parts))
+    values = tuple(value for part in stripped for value in split_pasted_list(part))
+    return _negate_like(clause, Clause(clause.attribute, "is one of", values))
+
+
+def _as_several_values(clause: Clause, operand: str) -> Clause | None:
+    # A part of a text may well have quotes, or begin with a comma.
+    split = split_pasted_list if clause.operator in EQUALITIES else split_cells_and_ids
+    if split(operand) in ([], [operand.strip()]):
+        return None
+    values = tuple(value for listed in clause.operands for value in split(listed))
+    return replace(clause, operands=values)
+
+
+def _as_one_quoted_value(clause: Clause, operand: str) -> Clause | None:
+    """Detect `'Doe, John'`, which is two operands: single quotes do not protect a comma."""
+    if not operand.startswith("'") or operand.endswith("'"):
+        return None
+    operands = list(clause.operands)
+    first = operands.index(operand)
+    for last in range(first + 1, len(operands)):
+        if operands[last].startswith("'"):
+            break
+        if operands[last].endswith("'"):
+            quoted = ", ".join(operands[first : last + 1])
+            operands[first : last + 1] = [quoted[1:-1]]
+            return replace(clause, operands=tuple(operands))
+    return None
 
 
 def _as_pattern(clause: Clause, operand: str) -> Clause | None:

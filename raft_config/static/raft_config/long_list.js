@@ -7,9 +7,9 @@ class RaftLongList {
   static DRAWN = 50; // the others are found by searching
 
   /* `tools` are the texts and the helpers of rules.js. With `choices`, values are chosen, not typed.
-     `split` turns typed text into values, and `onchange` gets all values after each change. */
-  constructor(values, { tools, choices, split, onchange }) {
-    Object.assign(this, { values, tools, split, onchange });
+     `onchange` gets all values after each change. */
+  constructor(values, { tools, choices, onchange }) {
+    Object.assign(this, { values, tools, onchange });
     const { element, button, words } = tools;
     this.labels = new Map(choices);
     this.summary = element("summary");
@@ -19,6 +19,7 @@ class RaftLongList {
     this.status = element("p", { role: "status" });
     const inputs = element("div", { className: "raft-long-list-inputs" }, this.adder, button(words.add, "", () => this.addEntered()), this.finder);
     this.element = element("details", { className: "raft-long-list" }, this.summary, inputs, this.status, this.items);
+    this.summary.onclick = () => this.addBeforeFolding();
     this.draw();
   }
 
@@ -29,14 +30,14 @@ class RaftLongList {
   }
 
   textInput() {
-    const { element, words, onPastedColumn } = this.tools;
+    const { element, words } = this.tools;
     return element("input", {
       type: "text",
       dir: "auto",
       ariaLabel: words.addOperand,
       placeholder: words.addOperand,
       oninput: () => this.report(),
-      onpaste: onPastedColumn(this.split, (pasted) => this.add(pasted)),
+      onpaste: RaftTypedValues.onPastedCells((pasted) => this.add(pasted)),
       onkeydown: RaftLongList.onEnter(() => this.addEntered()),
     });
   }
@@ -65,7 +66,7 @@ class RaftLongList {
   }
 
   entered() {
-    return this.labels.size ? [this.adder.value] : this.split(this.adder.value);
+    return this.labels.size ? [this.adder.value] : RaftTypedValues.valuesIn(this.adder.value);
   }
 
   /* Those of `candidates` that the list does not have yet. */
@@ -84,6 +85,11 @@ class RaftLongList {
     this.adder.focus();
   }
 
+  /* Folding hides the input, so the folded line has to count what is entered there. */
+  addBeforeFolding() {
+    if (this.adder.value.trim()) this.add(this.entered());
+  }
+
   add(candidates) {
     const { words } = this.tools;
     const added = this.missing(candidates);
@@ -95,9 +101,18 @@ class RaftLongList {
 
   remove(value, place) {
     this.values = this.values.filter((other) => other !== value);
+    this.removeFromEntered(value);
     this.changed(RaftLongList.fill(this.tools.words.removed, this.labelOf(value)));
     const buttons = this.items.querySelectorAll("button");
     (buttons[Math.min(place, buttons.length - 1)] ?? this.finder).focus();
+  }
+
+  /* Left in the input, a removed value would be added again. */
+  removeFromEntered(value) {
+    const entered = this.entered();
+    if (!entered.includes(value)) return;
+    const others = entered.filter((other) => other !== value);
+    this.adder.value = others.map((other) => RaftTypedValues.textFor(other)).join(", ");
   }
 
   changed(message) {
@@ -116,7 +131,8 @@ class RaftLongList {
 
   /* The first few values, and how many there are if that is not all. */
   brief(values) {
-    const named = values.slice(0, RaftLongList.NAMED).map((value) => this.labelOf(value)).join(", ");
+    const labels = values.slice(0, RaftLongList.NAMED).map((value) => this.labelOf(value));
+    const named = labels.map((label) => RaftTypedValues.textFor(label)).join(", ");
     if (values.length <= RaftLongList.NAMED) return named;
     const count = values.length.toLocaleString(document.documentElement.lang || undefined);
     return `${named}, … ${RaftLongList.fill(this.tools.words.inAll, count)}`;

@@ -7,6 +7,7 @@
 "use strict";
 
 (() => {
+  const { valuesIn, textFor, onPastedCells } = RaftTypedValues;
   const { attributes, comparisons, operatorGroups, words } = JSON.parse(document.getElementById("raft-vocabulary").textContent);
   const SHARE = "%";
   const GROUP = "group:";
@@ -44,27 +45,7 @@
 
   const required = (control) => Object.assign(control, { required: true });
 
-  /* As in a typed condition, a comma separates values unless they are in quotes. Outside a list, one
-     between digits belongs to the number. */
-  function valuesIn(text, operator) {
-    const quoted = text.trim().match(/^["“„]([^"“”„]+)["“”]$/);
-    if (quoted) return [quoted[1]];
-    const values = text.split(operator === "is one of" ? "," : /,(?!\d)|(?<!\d),/).filter((value) => value.trim());
-    return values.length ? values : [""];
-  }
-
-  /* A text input would join the lines of a pasted column with spaces. `replace` gets its cells,
-     between the values that the input had. */
-  const onPastedColumn = (split, replace) => (event) => {
-    const cells = event.clipboardData.getData("text").split(/[\r\n\t]+/).map((cell) => cell.trim()).filter(Boolean);
-    if (cells.length < 2) return;
-    event.preventDefault();
-    const { value, selectionStart, selectionEnd } = event.target;
-    const [before, after] = [value.slice(0, selectionStart), value.slice(selectionEnd)].map((text) => split(text).filter(Boolean));
-    replace([...before, ...cells, ...after]);
-  };
-
-  const tools = { words, element, button, notify, onPastedColumn };
+  const tools = { words, element, button, notify };
 
   /* The controls of one clause. A list is never drawn again while it has the focus: it would forget
      the letters that were typed into it. */
@@ -73,7 +54,6 @@
     const values = element("div", { className: "raft-parts" });
     const attribute = () => attributes.find((known) => known.name === clause[0]) ?? { operators: Object.keys(comparisons), choices: [] };
     const isGroup = clause[0] === "group" && clause[1] === "is" && clause[2].length === 1 && groups.some(([key]) => key === clause[2][0]);
-    const split = (text) => valuesIn(text, clause[1]);
     const hasLongList = () => clause[2].flat().length > MAX_INPUTS;
     // The arrow keys pass through other attributes and comparisons, which must not cost a long list.
     let setAside;
@@ -83,32 +63,57 @@
         clause[2] = all.length ? all : [""]; // the server asks to finish such a condition
         update();
       };
-      const list = new RaftLongList(clause[2].filter(Boolean), { tools, choices, split, onchange });
+      const list = new RaftLongList(clause[2].filter(Boolean), { tools, choices, onchange });
       if (clause[2].includes("")) list.report(); // drops the inputs that were still empty
       values.replaceChildren(list.element);
       if (focused) list.open();
     }
 
-    function drawValues(focused) {
+    /* An input may hold several values. They stay nested in its place until the next `drawValues`. */
+    function setOperand(place, operand) {
+      clause[2][place] = operand;
+      update();
+    }
+
+    function replaceOperand(place, replacements) {
+      clause[2].splice(place, 1, replacements);
+      drawValues(true);
+      update();
+      notify(values);
+    }
+
+    function operandControl(operand, place, choices) {
       const operator = clause[1];
-      const operands = (clause[2] = clause[2].flat());
-      const { choices } = attribute();
-      const isChosen = choices.length && equalities.includes(operator);
-      if (hasLongList()) return drawLongList(isChosen ? choices : [], focused);
-      const setter = (place, read) => (value) => { operands[place] = read(value); update(); };
-      const changeList = (change) => () => { change(); drawValues(true); update(); notify(values); };
-      const isSplit = texts.includes(operator);
-      values.replaceChildren(
-        ...operands.map((operand, place) => element(
-          "span", { className: "raft-operand" },
-          isChosen
-            ? required(select(words.operand, choices, operand, setter(place, String)))
-            : input(words.operand, isSplit && valuesIn(operand, operator).length > 1 ? `"${operand}"` : operand, setter(place, (text) => (isSplit ? valuesIn(text, operator) : text)), isSplit && { onpaste: onPastedColumn(split, (pasted) => changeList(() => operands.splice(place, 1, ...pasted))()) }),
-          ...(operands.length > 1 ? [button("×", words.removeOperand, changeList(() => operands.splice(place, 1)))] : []),
-        )),
-        ...(lists.includes(operator) ? [button("+", words.addOperand, changeList(() => operands.push("")))] : []),
-      );
+      const set = (value) => setOperand(place, value);
+      if (choices.length) return required(select(words.operand, choices, operand, set));
+      if (!texts.includes(operator)) return input(words.operand, operand, set);
+      const reading = { keepsDecimalCommas: operator !== "is one of" };
+      const setTyped = (text) => {
+        const typed = valuesIn(text, reading);
+        set(typed.length ? typed : "");
+      };
+      const onpaste = onPastedCells((pasted) => replaceOperand(place, pasted), reading);
+      return input(words.operand, textFor(operand, reading), setTyped, { onpaste });
+    }
+
+    function drawShortList(choices, focused) {
+      const [, operator, operands] = clause;
+      const parts = operands.map((operand, place) => {
+        const part = element("span", { className: "raft-operand" }, operandControl(operand, place, choices));
+        if (operands.length > 1) part.append(button("×", words.removeOperand, () => replaceOperand(place, [])));
+        return part;
+      });
+      const addInput = () => replaceOperand(operands.length, [""]);
+      if (lists.includes(operator)) parts.push(button("+", words.addOperand, addInput));
+      values.replaceChildren(...parts);
       if (focused) Array.from(values.querySelectorAll("select, input")).pop().focus();
+    }
+
+    function drawValues(focused) {
+      clause[2] = clause[2].flat();
+      const choices = equalities.includes(clause[1]) ? attribute().choices : [];
+      if (hasLongList()) drawLongList(choices, focused);
+      else drawShortList(choices, focused);
     }
 
     function shareControls() {

@@ -44,6 +44,8 @@ from ...schema.text import parse_decimal
 from .type_warnings import type_warnings
 
 MAX_WARNINGS: Final = 20
+MAX_QUOTED_OPERANDS: Final = 20
+"""Of a longer list, a warning quotes only the part that it is about."""
 _USERS_PER_QUERY: Final = 500
 
 
@@ -150,7 +152,7 @@ def users_among(names: Iterable[str]) -> dict[str, str]:
 def _operand_warnings(clause: Clause, known: Mapping[str, Mapping[str, str]]) -> Iterator[str]:
     choices = known.get(clause.attribute, {})
     is_listed = bool(choices) or (clause.attribute in EXACT and clause.attribute in known)
-    for operand in clause.operands:
+    for position, operand in enumerate(clause.operands):
         if clause.operator in ORDERS:
             try:
                 with suppress(ValueError):  # a date or a version
@@ -160,7 +162,8 @@ def _operand_warnings(clause: Clause, known: Mapping[str, Mapping[str, str]]) ->
             continue
         if clause.operator not in TEXTS or _is_among(clause.attribute, operand, choices):
             continue
-        meant = guess_intended_condition(clause, operand)
+        excerpt = _excerpt(clause, position)
+        meant = guess_intended_condition(excerpt, operand)
         if meant or is_pattern(operand):
             forms = _(
                 "There are no patterns or ranges. Use “starts with”, “ends with”, “contains”, “at "
@@ -168,12 +171,26 @@ def _operand_warnings(clause: Clause, known: Mapping[str, Mapping[str, str]]) ->
             )
             text = _("“%(condition)s” compares with the text “%(text)s”.")
             advice = _hint(meant) or f" {forms}"
-            yield text % {"condition": clause, "text": operand} + advice
+            yield text % {"condition": excerpt, "text": operand} + advice
             return
         if is_listed and clause.operator in EQUALITIES:
             text = _("“%(text)s” is not a known %(attribute)s on this node.")
             closest = _closest_choice(clause.attribute, operand, choices)
             yield text % {"text": operand, "attribute": clause.attribute} + _hint(closest)
+
+
+def _excerpt(clause: Clause, position: int) -> Clause:
+    """Cut a long list down to three operands from `position` on, and the last one.
+
+    A quote or a bracket that opens at `position` closes in one of those.
+    """
+    operands = clause.operands
+    if len(operands) <= MAX_QUOTED_OPERANDS:
+        return clause
+    end = position + 3
+    before = ("…",) if position else ()
+    after = ("…", operands[-1]) if end + 1 < len(operands) else operands[end:]
+    return Clause(clause.attribute, clause.operator, before + operands[position:end] + after)
 
 
 def _hint(meant: str) -> str:

@@ -1,0 +1,81 @@
+/* Turns what an editor types or pastes into the values of a rule.
+
+   Commas separate, and quotes protect. A pasted cell is one value, unless a comma at its edge or
+   quotes around it show a list. tests/support/entered_names.py has examples. */
+"use strict";
+
+const RaftTypedValues = (() => {
+  const IN_QUOTES = [
+    /"(?:\\"|""|[^"])+"/,
+    /["“„][^"“”„]+["“”]/, // from phones and word processors
+    /['‘](?:''|\b['’]\b|[^'‘’])+['’]/, // it may contain an apostrophe, as in 'O'Brien'
+  ].map((pattern) => pattern.source).join("|");
+  // Quotes count only around a whole value. Those in `"Roma" Pizza` are part of the name.
+  const QUOTED_VALUE = String.raw`\s*(?<quoted>${IN_QUOTES})\s*(?=,|$)`;
+  const VALUE = new RegExp(`${QUOTED_VALUE}|[^,]+`, "g");
+  const VALUE_WITH_DECIMAL_COMMAS = new RegExp(String.raw`${QUOTED_VALUE}|(?:[^,]|(?<=\d),(?=\d))+`, "g");
+  const STARTS_WITH_QUOTED_VALUE = new RegExp(`^${QUOTED_VALUE}`);
+  const ENDS_WITH_QUOTE = /["“”'’]$/;
+
+  /* A quote within quotes is doubled in CSV and SQL, and has a backslash in JSON and in conditions. */
+  function withoutQuotes(quoted) {
+    const content = quoted.slice(1, -1);
+    if (quoted.startsWith("'")) return content.replaceAll("''", "'");
+    return content.replace(/\\"|""/g, '"');
+  }
+
+  /* The values in the text of one input. With `keepsDecimalCommas`, 9,5 is one value. */
+  function valuesIn(text, { keepsDecimalCommas = false } = {}) {
+    const pattern = keepsDecimalCommas ? VALUE_WITH_DECIMAL_COMMAS : VALUE;
+    const values = [];
+    for (const match of text.matchAll(pattern)) {
+      const { quoted } = match.groups;
+      const value = quoted ? withoutQuotes(quoted) : match[0];
+      values.push(value.trim());
+    }
+    return values.filter(Boolean);
+  }
+
+  /* The text that `valuesIn` reads as this one value, with the same options. */
+  function textFor(value, options) {
+    const [first = ""] = valuesIn(value, options);
+    if (first === value.trim()) return value;
+    const escaped = value.replaceAll('"', '\\"');
+    return `"${escaped}"`;
+  }
+
+  function isPartOfList(cell, previous = "", next = "") {
+    const hasCommaBefore = previous.endsWith(",") || cell.startsWith(",");
+    const hasCommaAfter = cell.endsWith(",") || next.startsWith(",");
+    const hasQuotesAround = STARTS_WITH_QUOTED_VALUE.test(cell) && ENDS_WITH_QUOTE.test(cell);
+    return hasCommaBefore || hasCommaAfter || hasQuotesAround;
+  }
+
+  function cellsIn(pasted) {
+    const cells = pasted.split(/[\r\n\t]+/);
+    return cells.map((cell) => cell.trim()).filter(Boolean);
+  }
+
+  function valuesInCells(cells) {
+    return cells.flatMap((cell, place) => {
+      if (isPartOfList(cell, cells[place - 1], cells[place + 1])) return valuesIn(cell);
+      return [cell];
+    });
+  }
+
+  /* A handler for pasting, because a text input would join the lines of a column with spaces.
+     `replace` gets the pasted values, between those that the input had. */
+  const onPastedCells = (replace, options) => (event) => {
+    const cells = cellsIn(event.clipboardData.getData("text"));
+    if (cells.length < 2) return; // a single cell cannot be told from a typed line
+    const pasted = valuesInCells(cells);
+    if (pasted.length === 0) return;
+    event.preventDefault();
+    const { value: text, selectionStart, selectionEnd } = event.target;
+    const before = valuesIn(text.slice(0, selectionStart), options);
+    const after = valuesIn(text.slice(selectionEnd), options);
+    replace([...before, ...pasted, ...after]);
+  };
+
+  return { valuesIn, textFor, onPastedCells };
+})();
