@@ -40,8 +40,8 @@ _IN_TIMELINE: Final = frozenset({ConsequenceKind.PERIOD, ConsequenceKind.RETURNS
 
 
 class _LineStyle(Style):
-    def value(self, text: str, kind: str = SAME) -> str:
-        return isolated(super().value(text, kind))
+    def mark(self, line: str, kind: str = SAME) -> str:
+        return isolated(super().mark(line, kind))
 
 
 _LINE: Final = _LineStyle(width=MAX_QUOTED, marks_defaults=False)
@@ -224,10 +224,10 @@ def _line(name: str, old_text: str | None, new_text: str | None, *, is_temporary
         facts = {"name": label, "value": _LINE.value(display(declared()[name], new.in_force))}
         return _("%(name)s is %(value)s for everybody, and its conditions are switched off") % facts
     if old.is_off and not new.is_off:
-        facts = {"name": label, "value": _LINE.value(new.in_words)}
+        facts = {"name": label, "value": _LINE.mark(new.in_few_words(MAX_QUOTED))}
         return _("%(name)s is resumed: %(value)s") % facts
     if old.in_words == new.in_words:
-        return f"{label} {_LINE.value(new.in_words)}"
+        return f"{label} {_LINE.mark(new.in_few_words(MAX_QUOTED))}"
     separator = ": " if old.conditional or new.conditional else " "
     change = summarize(name, old.value_text, new.value_text, _LINE, is_temporary=is_temporary)
     return f"{label}{separator}{change}"

@@ -34,7 +34,7 @@ from ..schema import (
     shorten,
     stored_name_of,
 )
-from ..schema.differences import NEW, OLD, SAME, Part, difference, shortened
+from ..schema.differences import MAX_SHORTENED, NEW, OLD, SAME, Part, difference, shortened
 from ..schema.files import StoredFile, file_preview
 from ..schema.formatting import written_text
 from ..state_machine import (
@@ -191,16 +191,21 @@ class Step:
 
     @property
     def short_old(self) -> str:
-        return shorten(self.old, MAX_QUOTED)
+        before, _after = self._states
+        return _summary_of_lists(before, MAX_QUOTED) or shorten(self.old, MAX_QUOTED)
 
     @property
     def stays(self) -> str:
         """The value to show if the step leaves it unchanged."""
-        return shorten(self.new, self.style.width)
+        _before, after = self._states
+        return _summary_of_lists(after, self.style.width) or shorten(self.new, self.style.width)
 
     @property
     def short_new(self) -> list[Part]:
         """The new value for a list, with differences marked: two long values may begin alike."""
+        _before, after = self._states
+        if summary := _summary_of_lists(after, MAX_SHORTENED):
+            return [Part(NEW, summary)]
         parts = [Part(NEW, self.new)] if self.has_rules else self.columns[1]
         return list(shortened(parts))
 
@@ -214,6 +219,11 @@ class Step:
             is_temporary=self.is_temporary,
             is_expiry=self.is_expiry,
         )
+
+
+def _summary_of_lists(state: SettingState, length: int) -> str:
+    # The summary would not say that the setting is switched off.
+    return "" if state.is_off else state.summary_of_lists(length)
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,7 +9,6 @@ from django.utils.safestring import SafeString
 from django.utils.translation import gettext as _
 
 from ..history.change_summary import Style
-from ..schema import shorten
 from ..schema.differences import MARKS, NEW, OLD, SAME, Part, shortened
 
 ARROW: Final = (
@@ -36,9 +35,9 @@ class HtmlStyle(Style):
         escaped = {key: conditional_escape(fact) for key, fact in facts.items()}
         return SafeString(conditional_escape(template) % escaped)
 
-    def value(self, text: str, kind: str = SAME) -> str:
+    def mark(self, line: str, kind: str = SAME) -> str:
         # Without <bdi>, two values in Arabic would change places around the arrow.
-        return format_html("<bdi>{}</bdi>", format_html(MARKS[kind], shorten(text, self.width)))
+        return format_html("<bdi>{}</bdi>", format_html(MARKS[kind], line))
 
     def between(self, old: str, new: str) -> str:
         return format_html("{} {} {}", old, format_html(ARROW, _("to")), new)

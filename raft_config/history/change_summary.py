@@ -12,8 +12,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass, replace
-from functools import partial
+from dataclasses import dataclass
 from itertools import groupby
 from typing import Any, Final, NamedTuple
 
@@ -25,15 +24,13 @@ from django.utils.translation import ngettext
 from ..live.rollout import Rollout
 from ..live.setting_state import SettingState, state_in
 from ..schema import MASK, Setting, display, shorten
-from ..schema.conditions import Condition
-from ..schema.conditions.phrases import audience, phrase
+from ..schema.conditions import Clause, Condition
+from ..schema.conditions.phrases import audience, phrase, short_list
 from ..schema.differences import NEW, OLD, SAME, Part, difference, shortened
 from .comparison import MAX_SHORT, DisplayValue, Side, edited_rules, side_of
 
-MAX_COMPARED_BY_WORD: Final = 100
-"""If a rule has more operands than this, only the added and removed operands are listed."""
-NAMED_OPERANDS: Final = 3
-"""How many operands of such a rule are enough to recognise it."""
+MAX_EDITED_LIST: Final = 30
+"""How many characters of an edited list are enough to tell which rule it is in."""
 SAME_BEGINNING_CHARACTERS: Final = 10
 """How many characters of their common prefix are shown when two long values are truncated."""
 
@@ -55,9 +52,13 @@ class Style:
     def fill(self, template: str, **facts: str) -> str:
         return template % facts
 
-    def value(self, text: str, kind: str = SAME) -> str:  # noqa: ARG002 - HTML marks each kind
+    def value(self, text: str, kind: str = SAME) -> str:
         """Format a value or a condition for use within the sentence."""
-        return shorten(text, self.width)
+        return self.mark(shorten(text, self.width), kind)
+
+    def mark(self, line: str, kind: str = SAME) -> str:  # noqa: ARG002 - HTML marks each kind
+        """Like `value`, for a line that is already short enough."""
+        return line
 
     def pair(self, old: str, new: str) -> tuple[str, str]:
         """Format both values, truncated so that their first difference stays visible."""
@@ -233,10 +234,7 @@ class _Summarizer:
                 earlier = edited[rule]
                 kept.append(earlier)
                 del removed[earlier]
-                if list_edits := self._describe_list_edit(earlier.condition, rule.condition):
-                    yield from list_edits
-                else:
-                    yield self._describe_edit(earlier.condition, rule.condition)
+                yield from self._describe_edited_rule(earlier.condition, rule.condition)
             else:
                 who = self._audience(rule.condition)
                 facts = {"who": who, "value": self.style.value(value.text, NEW)}
@@ -248,25 +246,28 @@ class _Summarizer:
         if old.salt and new.salt and old.salt != new.salt:
             yield _Clause(_("visitors reassigned to the shares"))
 
-    def _describe_list_edit(self, old: Condition, new: Condition) -> list[_Clause]:
-        """Describe the items added to or removed from a rule's long list; [] for any other edit."""
-        pairs = zip(old.clauses, new.clauses, strict=True)
-        edits = [(before, after) for before, after in pairs if before != after]
-        if len(edits) != 1:
-            return []
-        before, after = edits[0]
-        if max(len(before.operands), len(after.operands)) <= MAX_COMPARED_BY_WORD:
-            return []
+    def _describe_edited_rule(self, old: Condition, new: Condition) -> Iterator[_Clause]:
+        """Describe what each of a rule's lists gained and lost, and then any other edit."""
+        who = self.style.mark(audience(new, MAX_EDITED_LIST))
+        described = list(old.clauses)
+        for place, (before, after) in enumerate(zip(old.clauses, new.clauses, strict=True)):
+            if _is_list_edit(before, after):
+                described[place] = after
+                for change in self._list_changes(before.operands, after.operands):
+                    yield _Clause(_("for %(who)s: %(change)s"), {"who": who, "change": change})
+        if tuple(described) != new.clauses:
+            yield self._describe_edit(Condition(tuple(described)), new)
 
-        def listed(operands: list[str]) -> str:
-            return replace(after, operands=tuple(operands)).listed
-
-        who = self.style.value(audience(_abridged(new, NAMED_OPERANDS)))
-        clauses = []
-        for template, facts in self._added_and_removed(before.operands, after.operands, listed):
-            change = self.style.fill(template, **facts)
-            clauses.append(_Clause(_("for %(who)s: %(change)s"), {"who": who, "change": change}))
-        return clauses
+    def _list_changes(self, old: Sequence[str], new: Sequence[str]) -> list[str]:
+        # A name that was listed twice, and is now listed once, has not been removed.
+        old_names = list(dict.fromkeys(old))
+        new_names = list(dict.fromkeys(new))
+        width = self.style.width
+        changes = []
+        for template, kind, names in _added_and_removed(old_names, new_names):
+            listed = short_list(names, width, max_named=width)
+            changes.append(self.style.fill(template, what=self.style.mark(listed, kind)))
+        return changes or [_("nothing added or removed")]
 
     def _describe_edit(self, old: Condition, new: Condition) -> _Clause:
         """Describe a rule that has the same value, but a different share or different operands."""
@@ -322,19 +323,10 @@ class _Summarizer:
         setting = self.after.setting
         if setting is None or old.items is None or new.items is None:
             return
-        yield from self._added_and_removed(old.items, new.items, partial(self.style.write, setting))
-
-    def _added_and_removed(
-        self, old: Sequence[Any], new: Sequence[Any], write: Callable[[list[Any]], str]
-    ) -> Iterator[_Clause]:
-        for text, kind, items in (
-            (_("added %(what)s"), NEW, _without(new, old)),
-            (_("removed %(what)s"), OLD, _without(old, new)),
-        ):
-            if items:
-                # Further items would be truncated anyway.
-                written = write(items[: self.style.width])
-                yield _Clause(text, {"what": self.style.value(written, kind)})
+        for template, kind, items in _added_and_removed(old.items, new.items):
+            # Further items would be truncated anyway.
+            written = self.style.write(setting, items[: self.style.width])
+            yield _Clause(template, {"what": self.style.value(written, kind)})
 
     def _format_difference(self, old: str, new: str) -> str:
         if parts := _long_difference(old, new):
@@ -350,18 +342,24 @@ class _Summarizer:
         return [_Clause(_("back to the default"))] if self.style.marks_defaults else []
 
     def _audience(self, rule: Condition) -> str:
-        return self.style.value(audience(_abridged(rule, self.style.width)))
+        width = self.style.width
+        return self.style.mark(audience(rule, width, max_named=width))
 
 
-def _abridged(rule: Condition, length: int) -> Condition:
-    """The rule for display, with an ellipsis in place of the operands after the first `length`."""
-    clauses = []
-    for clause in rule.clauses:
-        operands = clause.operands
-        if len(operands) > length:
-            operands = (*operands[:length], "…")
-        clauses.append(replace(clause, operands=operands))
-    return Condition(tuple(clauses))
+def _is_list_edit(old: Clause, new: Clause) -> bool:
+    """Whether the edit is best described by added and removed names, instead of “old → new”."""
+    has_list = max(len(old.operands), len(new.operands)) > 1
+    return has_list and old != new and not new.is_share
+
+
+def _added_and_removed(
+    old: Sequence[Any], new: Sequence[Any]
+) -> Iterator[tuple[str, str, list[Any]]]:
+    """Yield a template, a kind of mark and the items: for the added ones, then the removed ones."""
+    if added := _without(new, old):
+        yield _("added %(what)s"), NEW, added
+    if removed := _without(old, new):
+        yield _("removed %(what)s"), OLD, removed
 
 
 def _share_phrase(rule: Condition) -> str:

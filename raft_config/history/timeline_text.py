@@ -14,7 +14,7 @@ from django.utils.translation import ngettext
 
 from .._time import datetime_at
 from ..live.setting_state import SettingState, state_in
-from ..schema import Conditional, Setting, brief, shorten
+from ..schema import Conditional, Setting, brief
 from ..schema.formatting import json_value, quoted, written_text
 from ..schema.wording import isolated, without_isolation
 from .forecast import Span, Timeline
@@ -72,7 +72,7 @@ class Wording(NamedTuple):
             return self.value(state.setting, state.given)
         if state.value_text and not (state.conditional and self.lists_conditions):
             return written_text(state.name, state.value_text, self.value, self.length)
-        text = shorten(state.in_words, self.length)
+        text = state.in_few_words(self.length)
         return quoted(isolated(text) if self.isolates else text)
 
     def served(self, state: SettingState) -> str:

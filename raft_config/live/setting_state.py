@@ -27,10 +27,14 @@ from ..schema import (
     for_everybody,
     present_names,
     setting_of,
+    shorten,
 )
 from ..schema.conditions import parse_condition
+from ..schema.conditions.phrases import has_long_list
+from ..schema.formatting import brief, written_text
 from ..schema.stored_values import Reading, read_stored, unreadable_rules
 from ..schema.strict_json import ROLLOUT, parse_cases, parse_json, parse_typed, unknown_fields_in
+from ..schema.wording import without_isolation
 from ..state_machine import (
     ChangeRequest,
     Note,
@@ -212,6 +216,19 @@ class SettingState:
         if self.is_default and self.setting:
             return display(self.setting, self.setting.default)
         return display_text(self.name, self.value_text)
+
+    def in_few_words(self, length: int) -> str:
+        """`in_words`, cut to about `length` characters."""
+        return self.summary_of_lists(length) or shorten(self.in_words, length)
+
+    def summary_of_lists(self, length: int) -> str:
+        """Who gets which value, if cutting `in_words` to `length` might cut a name; else ""."""
+        if self.conditional is None or self.value_text is None:
+            return ""
+        conditions = [condition for _text, condition, _value in self.conditional.rules]
+        if not any(map(has_long_list, conditions)) or len(self.in_words) <= length:
+            return ""
+        return without_isolation(written_text(self.name, self.value_text, brief, length))
 
     @property
     def running(self) -> list[tuple[SettingState, End]]:

@@ -7,7 +7,7 @@ from django.utils.html import strip_tags
 
 from raft_config import Conditional, Setting, config, history, rollouts
 from raft_config.admin.differences import HtmlStyle
-from raft_config.history.change_summary import Style, summarize
+from raft_config.history.change_summary import PLAIN, Style, summarize
 from raft_config.notify.messages import Message
 from raft_config.schema.masking import revealing_unknown
 from raft_config.state_machine import Note
@@ -87,13 +87,19 @@ def last(name):
             "SIZE",
             (20, {"user is ada": 1}),
             (20, {"user is one of ada, bob": 1}),
-            "Rule user is ada → user is one of ada, bob",
+            "For ada, bob: added bob",
+        ),
+        (
+            "SIZE",
+            (20, {"user is ada": 1}),
+            (20, {"user is bob": 1}),
+            "Rule user is ada → user is bob",
         ),
         (
             "SIZE",
             (20, {f"user is one of {USERS}": 1}),
             (20, {f"user is one of {USERS}, eve": 1}),
-            "Rule … customer27, customer28, customer29[+ , eve]",
+            "For customer0, customer1, … (31 in all): added eve",
         ),
         (
             "FLAG",
@@ -124,9 +130,52 @@ def test_edit_of_a_rule_with_a_long_list_names_what_was_added_and_removed():
     ids = ", ".join(map(str, range(2, 500)))
     old = stored("FLAG", (False, {f"user is one of 1, {ids}": True}))
     new = stored("FLAG", (False, {f'user is one of {ids}, "Doe, Jo"': True}))
-    assert (
-        summarize("FLAG", old, new) == 'For 2, 3, 4, …: added "Doe, Jo"; for 2, 3, 4, …: removed 1'
+    assert summarize("FLAG", old, new) == (
+        'For 2, 3, 4, … (499 in all): added "Doe, Jo"; for 2, 3, 4, … (499 in all): removed 1'
     )
+
+
+def edit_of_rule(old, new, style=PLAIN):
+    before = stored("FLAG", (False, {old: True}))
+    after = stored("FLAG", (False, {new: True}))
+    return summarize("FLAG", before, after, style)
+
+
+@pytest.mark.parametrize("count", [2, 5, 40, 5000])
+@pytest.mark.parametrize("start", ["user is one of", "group is not", "site ends with"])
+def test_edit_of_a_list_has_the_same_words_for_each_attribute_and_length(start, count):
+    names = [f"v{number:02}" for number in range(count)]
+    whole = f"{start} {', '.join(names)}"
+    shorter = whole.replace(", v01", "")
+    for style in (PLAIN, HtmlStyle()):
+        assert strip_tags(edit_of_rule(whole, shorter, style)).endswith(": removed v01")
+        assert strip_tags(edit_of_rule(shorter, whole, style)).endswith(": added v01")
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "sentence"),
+    [
+        ("user is a, b", "user is b, a", "For b, a: nothing added or removed"),
+        ("user is a, b, a", "user is a, b", "For a, b: nothing added or removed"),
+        (
+            "user is a, b and 5 %",
+            "user is a and 9 %",
+            "For “user is a and 9 %”: removed b; share 5 % → 9 % for a",
+        ),
+        ("user is a, b and 5 %", "user is a, b and 9 %", "Share 5 % → 9 % for a, b"),
+        ("5 % of site", "9 % of site", "Share 5 % of site → 9 % of site"),
+        (
+            "user is a",
+            f"user is a, {USERS}",
+            (
+                "For a, customer0, customer1, … (31 in all): "
+                "added customer0, customer1, customer2, customer3, … (30 in all)"
+            ),
+        ),
+    ],
+)
+def test_edit_of_a_list_claims_only_what_happened(old, new, sentence):
+    assert edit_of_rule(old, new, Style(width=42)) == sentence
 
 
 def test_edit_of_a_long_list_writes_only_the_items_that_differ(settings):

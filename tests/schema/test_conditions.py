@@ -343,6 +343,26 @@ def test_audience_of_a_share_within_a_group_is_not_the_whole_group():
     assert audience(parse_condition("group is Beta and 10 %")) == "“group is Beta and 10 %”"
 
 
+SUBSCRIBERS = ", ".join(f"abo{number:04}" for number in range(5000))
+
+
+@pytest.mark.parametrize(
+    ("text", "who"),
+    [
+        ("user is a, b, c, d, e", "a, b, c, d, e"),
+        ("user is SUBSCRIBERS", "abo0000, abo0001, abo0002, … (5,000 in all)"),
+        ("plan is not SUBSCRIBERS", "“plan is not abo0000, abo0001, abo0002, … (5,000 in all)”"),
+        (
+            "plan is SUBSCRIBERS and staff and 5 %",
+            "“plan is abo0000, abo0001, abo0002, … (5,000 in all) and …”",
+        ),
+        (f'plan is "a, {"b" * 60}", c', f'“plan is "a, {"b" * 47}…", … (2 in all)”'),
+    ],
+)
+def test_long_audience_is_cut_between_names_and_keeps_its_quotes(text, who):
+    assert audience(parse_condition(text.replace("SUBSCRIBERS", SUBSCRIBERS))) == who
+
+
 def test_value_without_conditions_is_written_as_it_is():
     assert (Conditional(5).in_words(str), Conditional(5).written(str)) == ("5", "5")
     assert Setting(1).write(Conditional(5, {"staff": 6})) == "staff: 6; else: 5"

@@ -139,7 +139,7 @@ class Clause:
     @property
     def listed(self) -> str:
         """The operands as they are typed."""
-        return ", ".join(map(_quoted, self.operands))
+        return ", ".join(map(quoted_operand, self.operands))
 
     @property
     def phrase(self) -> str:
@@ -499,7 +499,8 @@ def _unquoted(text: str) -> str:
     return text[1:-1] if is_quoted else text
 
 
-def _quoted(operand: str) -> str:
+def quoted_operand(operand: str) -> str:
+    """The operand as it is typed: in quotes, if it needs them."""
     is_plain = operand and not re.search(_NEEDS_QUOTES, operand)
     return operand if is_plain else json.dumps(operand, ensure_ascii=False)
 

@@ -9,14 +9,12 @@ from django.utils.text import capfirst
 from django.utils.translation import gettext as _
 from django.utils.translation import ngettext
 
-from ..shortening import shorten
 from ..wording import isolated
 from .conditional import Conditional, parse_condition
 from .localized import joined
 from .named_users import overridden_rules
 from .phrases import audience
 
-MAX_AUDIENCE: Final = 50
 MAX_NAMED: Final = 3
 MAX_BESIDE: Final = 26
 """The maximum length of a value that is shown next to others on one line."""
@@ -78,8 +76,10 @@ def _in_order(conditional: Conditional, write: Callable[[Any], str]) -> str:
 
 def audiences(conditions: Sequence[str]) -> str:
     """Who the first few conditions are for, and how many more there are."""
-    named = [audience(parse_condition(condition)) for condition in conditions[:MAX_NAMED]]
-    named = [isolated(shorten(name, MAX_AUDIENCE)) for name in named]
+    named = []
+    for text in conditions[:MAX_NAMED]:
+        who = audience(parse_condition(text))
+        named.append(isolated(who))
     if more := len(conditions[MAX_NAMED:]):
         named.append(ngettext("%(more)d more", "%(more)d more", more) % {"more": more})
     return joined(named).replace(" %", "\N{NO-BREAK SPACE}%")

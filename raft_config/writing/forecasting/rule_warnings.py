@@ -44,8 +44,8 @@ def order_warnings(
         )
         facts = {
             "name": wording.name(name),
-            "who": shorten(audience(rule), MAX_QUOTED),
-            "earlier": shorten(audience(earlier), MAX_QUOTED),
+            "who": audience(rule, MAX_QUOTED),
+            "earlier": audience(earlier, MAX_QUOTED),
         }
         warnings.append(text % facts)
     return warnings
@@ -62,9 +62,9 @@ def redundancy_warnings(name: str, value: Any, wording: Wording) -> list[str]:
     for rule, later in list(redundant_rules(value).items())[:MAX_WARNINGS]:
         if rule in overridden:  # it should be moved, not removed: see `order_warnings`
             continue
-        facts["who"] = shorten(audience(rule), MAX_QUOTED)
+        facts["who"] = audience(rule, MAX_QUOTED)
         if later:
-            facts["later"] = shorten(audience(later), MAX_QUOTED)
+            facts["later"] = audience(later, MAX_QUOTED)
             text = _(
                 "%(name)s: the rule for %(who)s makes no difference, because the rule for "
                 "%(later)s gives the same value."
@@ -127,7 +127,7 @@ def who_keeps_new_value(rollout: Rollout, state: SettingState) -> str:
     audiences = []
     for condition, value in state.cases:
         if repr(value) == repr(new.value):  # compare reprs, because True == 1
-            audiences.append(shorten(audience(parse_condition(condition)), MAX_QUOTED))
+            audiences.append(audience(parse_condition(condition), MAX_QUOTED))
     if repr(state.value) == repr(new.value):
         if len(audiences) == len(state.cases):
             return _("Everybody gets the new value, without a guard.")
