@@ -56,6 +56,7 @@ from ..state_machine.snapshot import read_snapshot
 from ..state_machine.values import has_more_than_value
 from . import archive
 from .command_validation import check_command
+from .log import DatabaseLog
 from .machines import file_contents, skips
 from .machines.commands import apply_command
 from .machines.registry import machine_named, restore_all, snapshots_of
@@ -188,12 +189,29 @@ class DatabaseMachine:
             if failed is not None:
                 end, problem = failed
         if isinstance(problem, skips.AppliedSkippedError) and not self._is_replay:
-            replay = DatabaseMachine(self.alias, is_replay=True)
-            is_undone = skips.take_back(replay, problem.skip, end)
+            is_undone = self._take_back(problem.skip, end)
             if is_undone:
                 problem = None
         applied = sum(entry.index < end for entry in entries)
         return ApplyResult(applied, hash_change, problem)
+
+    def _take_back(self, skip: SkipCommand, skip_index: int) -> bool:
+        """Replay the log from the snapshot to the skip; return whether that undid the command."""
+        log = DatabaseLog(self.alias)
+        meta = log.snapshot
+        applied = meta.last_included_index if meta else 0
+        stored = StoredSnapshot.of_log(log)
+        if stored.is_abridged and skip.machine == file_contents.MACHINE:
+            return False  # an abridged snapshot cannot restore the files
+        replay = DatabaseMachine(self.alias, is_replay=True)
+        try:
+            with transaction.atomic(using=self.alias):
+                replay.rewind(stored, applied)
+                replay.apply_all(log, applied, skip_index - 1, committed=skip_index)
+                skips.require_skipped(skip, replay.answer(skip.skipped_request_id))
+        except StateMachineError:
+            return False
+        return True
 
     def _apply_commands(
         self, commands: Commands, skipped: set[int]

@@ -10,9 +10,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Final
-
-from django.db import transaction
+from typing import Final
 
 from ...exceptions import StateMachineError, noop
 from ...models import LogEntry
@@ -24,13 +22,7 @@ from ...state_machine import (
     SkipCommand,
     decode_command,
 )
-from ..log import DatabaseLog
 from ..queries import name_of, select
-from ..snapshots import StoredSnapshot
-from . import file_contents
-
-if TYPE_CHECKING:
-    from ..state_machine import DatabaseMachine
 
 SKIPPED_RESULT: Final = json.dumps({"raised": "An operator skipped this command.", "skip": True})
 """The result by which a node recognises that it has skipped a command. Never change it."""
@@ -69,21 +61,3 @@ def require_skipped(skip: SkipCommand, answer: Answer | None) -> None:
     """Raise AppliedSkippedError if this is the answer of a command that was applied."""
     if answer is not None and answer.result != SKIPPED_RESULT:
         raise AppliedSkippedError(skip)
-
-
-def take_back(machine: DatabaseMachine, skip: SkipCommand, skip_index: int) -> bool:
-    """Replay the log from the snapshot up to the skip; return whether that undid the command."""
-    log = DatabaseLog(machine.alias)
-    meta = log.snapshot
-    applied = meta.last_included_index if meta else 0
-    stored = StoredSnapshot.of_log(log)
-    if stored.is_abridged and skip.machine == file_contents.MACHINE:
-        return False  # an abridged snapshot cannot restore the files
-    try:
-        with transaction.atomic(using=machine.alias):
-            machine.rewind(stored, applied)
-            machine.apply_all(log, applied, skip_index - 1, committed=skip_index)
-            require_skipped(skip, machine.answer(skip.skipped_request_id))
-    except StateMachineError:
-        return False
-    return True
