@@ -25,8 +25,8 @@ from ..writing.forecasting.differences import Difference
 from ..writing.forecasting.trial import Clash, Present
 from ..writing.planning.plan import ChangePlan
 from ..writing.planning.schedule_changes import Replacement
-from .changes import Step, coming_step
 from .forms.why_and_when import Period
+from .setting_diffs import Step, coming_step
 from .switched_off import with_missed_changes
 from .timing import timing_in_words
 from .wording import BRIEF, MAX_NAMED, WORDING

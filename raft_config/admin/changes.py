@@ -1,47 +1,27 @@
-"""Past and scheduled changes, prepared for display. All strings have secrets masked."""
+"""The rows of the history and the schedule, limited to what a user may see."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
 from datetime import datetime
-from functools import cached_property
 from itertools import groupby
 from typing import Any, Final, Literal
-
-from django.utils.html import escape, format_html
-from django.utils.translation import gettext as _
-from django.utils.translation import gettext_lazy
 
 from .. import permissions
 from ..approvals import requests
 from ..history import records
-from ..history.change_summary import summarize
-from ..history.comments import ROLLOUT_ACTIONS, comment_in_words, expected_sentences
-from ..history.comparison import Side, side_of
 from ..history.forecast import forecast
-from ..history.timeline_text import PLAIN
-from ..live.setting_state import SettingState, state_in
+from ..live.setting_state import state_in
 from ..node.node import get_node
 from ..schema import (
-    Setting,
-    declared,
-    display,
-    display_text,
     labels_of,
     present_names,
-    setting_of,
-    shorten,
     stored_name_of,
 )
-from ..schema.differences import MAX_SHORTENED, NEW, OLD, SAME, Part, difference, shortened
-from ..schema.files import StoredFile, file_preview
-from ..schema.formatting import written_text
 from ..state_machine import (
     ROLLOUTS,
     ChangeRequest,
-    Command,
-    Note,
     Origin,
     State,
     Value,
@@ -49,224 +29,16 @@ from ..state_machine import (
 )
 from ..state_machine.state import Plan, Scheduled
 from ..state_machine.switching import changed_text
-from ..writing.admitting.gate import WITHOUT_APPROVAL
 from ..writing.planning.undo import can_undo_schedule_change, is_too_late_to_undo
-from .differences import HtmlStyle
-from .rule_lines import RuleLine, compare_rules
-from .switched_off import is_missed
-from .times import in_words, moment, with_weekday, with_zone
+from .bylines import Author, author_of, author_of_change, sentences_for, sentences_of_request
+from .setting_diffs import Step, coming_step, step_of
+from .times import moment, with_weekday, with_zone
 from .wording import MAX_NAMED
-
-ORIGINS: Final[Mapping[str, Any]] = {
-    Origin.ADMIN: gettext_lazy("admin"),
-    Origin.API: gettext_lazy("API"),
-    Origin.CLI: gettext_lazy("command line"),
-    Origin.PYTHON: gettext_lazy("Python"),
-    Origin.SCHEDULE: gettext_lazy("schedule"),
-    Origin.EXPIRY: gettext_lazy("end of a temporary change"),
-    Origin.ROLLOUT: gettext_lazy("roll-out"),
-    Origin.GUARD: gettext_lazy("guard of a roll-out"),
-    Origin.IMPORT: gettext_lazy("import"),
-    Origin.MAINTENANCE: gettext_lazy("maintenance"),
-}
-"""Where a change came from, in words."""
 
 RowKind = Literal["made", "planned", "cancelled", "running", "interrupted", "request"]
 
-MAX_QUOTED: Final = 80
 MAX_STEPS: Final = 20
 """The most settings that one row of the history lists; an import may change thousands."""
-
-
-@dataclass(frozen=True)
-class Step:
-    """One setting before and after a change.
-
-    `old` and `new` are formatted lazily: a value may be long, and few pages show it in full.
-    """
-
-    name: str
-    texts: tuple[str | None, str | None] = field(repr=False)
-    """The encoded values behind `old` and `new`. Templates must never show them."""
-    _display: Callable[[str | None], str]
-    style: HtmlStyle
-    is_temporary: bool = False
-    is_expiry: bool = False
-
-    @cached_property
-    def old(self) -> str:
-        return self._display(self.texts[0])
-
-    @cached_property
-    def new(self) -> str:
-        return self._display(self.texts[1])
-
-    @property
-    def title(self) -> str:
-        """The name as HTML, after the setting's label if it has one."""
-        setting = setting_of(self.name)
-        if setting is None or not setting.label:
-            return escape(self.name)
-        return format_html('{} <code class="raft-code">{}</code>', setting.label, self.name)
-
-    @property
-    def is_change(self) -> bool:
-        return self.texts[0] != self.texts[1]
-
-    @property
-    def has_rules(self) -> bool:
-        """Whether the old or the new value has conditions or is switched off."""
-        return any(state.is_off or state.conditional for state in self._states)
-
-    @cached_property
-    def _states(self) -> list[SettingState]:
-        return [state_in(self.name, text) for text in self.texts]
-
-    @cached_property
-    def _sides(self) -> list[Side]:
-        return [side_of(self.name, state.value_text, self.style.write) for state in self._states]
-
-    @property
-    def was_off(self) -> bool:
-        return self._states[0].is_off
-
-    @property
-    def is_off(self) -> bool:
-        return self._states[1].is_off
-
-    @property
-    def is_missed(self) -> bool:
-        """Whether a switch-off keeps visitors from getting the new value."""
-        return is_missed(self._states[1])
-
-    @cached_property
-    def rule_lines(self) -> list[RuleLine]:
-        """Each rule, marked with what happens to it; [] if neither value has rules to show."""
-        old, new = self._sides
-        return compare_rules(old, new) if old.rules or new.rules else []
-
-    @cached_property
-    def old_rule_lines(self) -> list[RuleLine]:
-        """The rules before the change, unmarked."""
-        old, _new = self._sides
-        return compare_rules(old, old) if old.rules else []
-
-    @property
-    def needs_summary(self) -> bool:
-        """Whether `marked` says something about the rules that is hard to see in `rule_lines`."""
-        if not (self.has_rules and self.is_change):
-            return False
-        before, after = self._states
-        if before.is_off or after.is_off or before.rollout != after.rollout:
-            return True
-        old, new = self._sides
-        if old.salt and new.salt and old.salt != new.salt:
-            return True
-        changed = [line for line in self.rule_lines if line.kind != "same"]
-        return not changed or any(line.length > self.style.width for line in changed)
-
-    @property
-    def columns(self) -> tuple[list[Part], list[Part]]:
-        """The parts of the difference in two columns: the old value and the new one."""
-        if self.has_rules:  # `marked` says what differs
-            return [Part(SAME, self.old)], [Part(SAME, self.new)]
-        parts = difference(self.old, self.new)
-        old = [part for part in parts if part.kind != NEW]
-        new = [part for part in parts if part.kind != OLD]
-        return old, new
-
-    @property
-    def cells(self) -> tuple[list[Part], list[Part]]:
-        """Like `columns`, but without the value that a switch-off keeps: `marked` shows that."""
-
-        def cell(parts: list[Part], text: str | None) -> list[Part]:
-            state = state_in(self.name, text)
-            if state.is_off and state.setting:
-                return [Part(SAME, PLAIN.served(state))]
-            return parts
-
-        old, new = self.columns
-        old_text, new_text = self.texts
-        return cell(old, old_text), cell(new, new_text)
-
-    @property
-    def short_old(self) -> str:
-        before, _after = self._states
-        return _summary_of_lists(before, MAX_QUOTED) or shorten(self.old, MAX_QUOTED)
-
-    @property
-    def stays(self) -> str:
-        """The value to show if the step leaves it unchanged."""
-        _before, after = self._states
-        return _summary_of_lists(after, self.style.width) or shorten(self.new, self.style.width)
-
-    @property
-    def short_new(self) -> list[Part]:
-        """The new value for a list, with differences marked: two long values may begin alike."""
-        _before, after = self._states
-        if summary := _summary_of_lists(after, MAX_SHORTENED):
-            return [Part(NEW, summary)]
-        parts = [Part(NEW, self.new)] if self.has_rules else self.columns[1]
-        return list(shortened(parts))
-
-    @property
-    def marked(self) -> str:
-        """What happens, as a sentence in HTML."""
-        return summarize(
-            self.name,
-            *self.texts,
-            self.style,
-            is_temporary=self.is_temporary,
-            is_expiry=self.is_expiry,
-        )
-
-
-def _summary_of_lists(state: SettingState, length: int) -> str:
-    # The summary would not say that the setting is switched off.
-    return "" if state.is_off else state.summary_of_lists(length)
-
-
-@dataclass(frozen=True, slots=True)
-class Author:
-    """Who made a change, when, from where and why: a `Note`, prepared for display."""
-
-    user: str
-    at: datetime | None
-    origin: str
-    node: str
-    comment: str
-
-    @property
-    def when(self) -> str:
-        return in_words(self.at)
-
-    @property
-    def name(self) -> str:
-        """The user's name, or the origin of the change if there was no user."""
-        return self.user or self.origin_name
-
-    @property
-    def automatic_event(self) -> str:
-        """What happened, if the schedule made the change; else "". `user` then scheduled it."""
-        if self.origin == Origin.SCHEDULE:
-            return _("Started automatically")
-        if self.origin == Origin.EXPIRY:
-            return _("Ended automatically")
-        return ""
-
-    @property
-    def is_emergency(self) -> bool:
-        """Whether the change skipped a required approval."""
-        return self.comment.startswith(WITHOUT_APPROVAL)
-
-    @property
-    def reason(self) -> str:
-        """The comment without the prefix WITHOUT_APPROVAL, which is not translated."""
-        return self.comment.removeprefix(WITHOUT_APPROVAL)
-
-    @property
-    def origin_name(self) -> str:
-        return str(ORIGINS.get(self.origin, self.origin))
 
 
 @dataclass(frozen=True, slots=True)
@@ -407,7 +179,7 @@ def scheduling_rows(plans: Iterable[Plan], user: Any) -> Iterator[ChangeRow]:
         yield ChangeRow(
             kind="cancelled" if plan.is_cancelled else "planned",
             index=plan.index,
-            author=author_of(plan.note, expected=_sentences_for(plan.values)),
+            author=author_of(plan.note, expected=sentences_for(plan.values)),
             steps=[step_of(name, None, plan.values[name]) for name in names],
             may_change=permissions.may_change_all(user, pending.get(plan.index, ())),
             starts_at=moment(plan.apply_at),
@@ -456,7 +228,7 @@ def scheduled_rows(stored: Mapping[str, Value], user: Any) -> list[ChangeRow]:
             ChangeRow(
                 kind=kind,
                 index=row.schedule_id,
-                author=author_of(row.note, expected=_sentences_for(row.values)),
+                author=author_of(row.note, expected=sentences_for(row.values)),
                 steps=steps,
                 may_change=permissions.may_change_all(user, row.values),
                 starts_at=start,
@@ -490,61 +262,6 @@ def stored_values() -> dict[str, Value]:
     return stored | renamed
 
 
-def author_of(note: Note, changed_name: str = "", expected: Sequence[str] = ()) -> Author:
-    """`expected` are the sentences that the app may have put before the comment."""
-    comment = comment_in_words(note, changed_name, expected)
-    return Author(note.user, moment(note.changed_at), note.origin, note.node, comment)
-
-
-def author_of_change(change: records.Change) -> Author:
-    return author_of(change.note, change.name, expected_sentences(change))
-
-
-def sentences_of_request(request: ChangeRequest) -> Sequence[str]:
-    """The sentences that the app may have put before the reason of a request."""
-    command = request.command
-    return _sentences_for(command.values) if isinstance(command, Command) else ()
-
-
-def _sentences_for(names: Collection[str]) -> Sequence[str]:
-    """The sentences that belong to an entry which sets these names, internal ones included."""
-    return ROLLOUT_ACTIONS if ROLLOUTS in names else ()
-
-
 def short_labels(names: Iterable[str]) -> str:
     """The labels of the first few settings, for a page title."""
     return labels_of(sorted(names), MAX_NAMED)
-
-
-def value_display(setting: Setting[Any], value: object) -> str:
-    """A value in the list. An empty secret is shown as empty, because it still has to be set."""
-    if isinstance(value, StoredFile):
-        return file_preview(value)
-    if not value and setting.is_secret:
-        return display(setting, None)
-    return display(setting, value)
-
-
-def step_of(name: str, old: str | None, new: str | None) -> Step:
-    """The step between two encoded values. None stands for the default."""
-
-    def shown(text: str | None) -> str:
-        return _("default") if text is None else display_text(name, text)
-
-    return Step(name, (old, new), shown, HtmlStyle())
-
-
-def coming_step(name: str, old: str | None, new: str | None) -> Step:
-    """Like `step_of`, for a future change: it shows the default's value, and previews images."""
-    setting = declared().get(name)
-
-    def shown(text: str | None) -> str:
-        if state_in(name, text).is_off:
-            return display_text(name, text)
-        if text is not None:
-            return written_text(name, text, value_display)
-        if setting is None or setting.is_secret:
-            return _("default")
-        return f"{display(setting, setting.default)} ({_('default')})"
-
-    return Step(name, (old, new), shown, HtmlStyle(value_display))

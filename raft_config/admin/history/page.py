@@ -37,19 +37,19 @@ from ...writing.planning.reverts import plan_restore
 from ...writing.planning.schedule_changes import Cancellation, Replacement
 from ...writing.planning.undo import made_at, plan_undo, undo_in_words
 from ..base import PageAdmin
+from ..bylines import author_of
 from ..changes import (
     ChangeRow,
     applied_rows,
-    author_of,
     end_times,
     request_rows,
     scheduling_rows,
     short_labels,
-    step_of,
 )
 from ..csrf import accepts_continuation
 from ..plan_review import PlanReview
 from ..problems import PageError, PageProblem, bad_request, error_page_if_forgotten, not_found
+from ..setting_diffs import step_of
 from ..times import in_words, moment
 from .filters import DiffForm, HistoryForm
 

@@ -24,12 +24,13 @@ from ...writing.planning.undo import plan_undo
 from ..base import PageAdmin
 from ..carried_input import posted_fields
 from ..change_preview import missing_driver
-from ..changes import coming_step, scheduled_rows, short_labels, stored_values
+from ..changes import scheduled_rows, short_labels, stored_values
 from ..csrf import accepts_continuation
 from ..forms.shown import load_shown
 from ..plan_review import PlanReview
 from ..problems import PageError, PageProblem, bad_request, message_of, not_found
 from ..saving import SavingView
+from ..setting_diffs import coming_step
 from ..settings.plan_editor import ScheduledChangeEditor
 from ..times import with_zone
 from ..wording import WORDING

@@ -25,8 +25,9 @@ from ...schema import Conditional, Setting, display, display_text, for_everybody
 from ...schema.conditions.phrases import phrase
 from ...state_machine import ChangeRequest, Value
 from ...writing.forecasting.missing_names import missing_names
-from ..changes import Author, author_of, author_of_change, value_display
+from ..bylines import Author, author_of, author_of_change
 from ..problems import not_found
+from ..setting_diffs import value_display
 from .failed_requests import FailedRequest, failed_requests
 
 MAX_CHARACTERS: Final = 2000

@@ -45,7 +45,7 @@ from ..change_preview import (
     quoted,
     without_replaced,
 )
-from ..changes import Step, coming_step, short_labels, stored_values
+from ..changes import short_labels, stored_values
 from ..forms.settings import CHOICE, VALUE, SettingsForm
 from ..forms.why_and_when import Period
 from ..offers import Offer, chosen_key, interpretation_offers, offers_for
@@ -59,6 +59,7 @@ from ..problems import (
     with_lost_files_advice,
 )
 from ..saving import ReviewRequirements, SavingView
+from ..setting_diffs import Step, coming_step
 from .details import SettingDetails, load_details
 from .row import Row
 

@@ -22,9 +22,11 @@ from ...writing.building.command_builder import Author
 from ...writing.forecasting.consequences import ConsequenceKind
 from ...writing.forecasting.differences import Difference
 from ..base import PageAdmin
-from ..changes import author_of, coming_step, request_rows, sentences_of_request
+from ..bylines import author_of, sentences_of_request
+from ..changes import request_rows
 from ..problems import PageProblem, not_found
 from ..saving import SavingView
+from ..setting_diffs import coming_step
 from ..times import with_zone
 from ..wording import WORDING
 

@@ -22,7 +22,7 @@ from ...schema.formatting import duration_in_words
 from ...state_machine import Origin, Record
 from ...storage.tallies import Point
 from ...writing.forecasting.rule_warnings import who_keeps_new_value
-from ..changes import author_of
+from ..bylines import author_of
 from ..forms.rollouts import ActionForm, StartForm
 from ..times import in_words, moment, with_weekday
 from .details import SettingDetails

@@ -18,7 +18,7 @@ from ...schema import Conditional, Setting, brief, display
 from ...schema.conditions.summary import audiences
 from ...state_machine import CancelSchedule, ChangeRequest, Note, Origin
 from ...writing.planning.schedule_changes import typed_reason
-from ..changes import author_of, sentences_of_request
+from ..bylines import author_of, sentences_of_request
 from ..switched_off import is_missed, missed_changes, missed_in_words
 from ..wording import BRIEF
 from .details import SettingDetails
