@@ -15,7 +15,7 @@ from .strict_json import plain_value
 from .text import write
 
 if TYPE_CHECKING:
-    from .codec import Codec
+    from .declared_type import DeclaredType
 
 
 class Labels:
@@ -75,7 +75,7 @@ def member_labels(enum: type[Enum]) -> Labels:
     return Labels((member.value, label_of_member(member)) for member in members)
 
 
-def setting_labels(setting: Codec[Any]) -> Labels:
+def setting_labels(setting: DeclaredType[Any]) -> Labels:
     """Return the labels of a setting's values or items.
 
     Lazy choices are skipped: they may query.
@@ -88,7 +88,7 @@ def setting_labels(setting: Codec[Any]) -> Labels:
     return member_labels(setting.enum) if setting.enum else Labels()
 
 
-def labelled_value(setting: Codec[Any], text: str) -> Any:
+def labelled_value(setting: DeclaredType[Any], text: str) -> Any:
     """Return the value with this label.
 
     For an `enum.Flag`, labels may be joined by `|`. Raises KeyError.

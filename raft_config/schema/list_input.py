@@ -13,13 +13,13 @@ from .strict_json import plain_value
 from .text import is_empty_word
 
 if TYPE_CHECKING:
-    from .codec import Codec
+    from .declared_type import DeclaredType
 
 _CHOSEN: Final = Items(CHOICE)
 """Items that are labels or keys. The setting's field validates them, so every comma separates."""
 
 
-def takes_items(setting: Codec[Any]) -> bool:
+def takes_items(setting: DeclaredType[Any]) -> bool:
     """Whether the setting is a list of choices, of one simple type, or of an unknown item type."""
     if setting.kind_name != "list":
         return setting.kind_name == "choices"
@@ -29,13 +29,13 @@ def takes_items(setting: Codec[Any]) -> bool:
     return bool(setting.items.kind) or (is_plain and not setting.default)
 
 
-def written_items(setting: Codec[Any], labels: Labels) -> Items:
+def written_items(setting: DeclaredType[Any], labels: Labels) -> Items:
     """Return the item type that is used to write and parse the setting's items."""
     has_choices = setting.kind_name == "choices" or (labels and not setting.enum)
     return _CHOSEN if has_choices else setting.items
 
 
-def can_write_items(setting: Codec[Any], values: Sequence[Any]) -> bool:
+def can_write_items(setting: DeclaredType[Any], values: Sequence[Any]) -> bool:
     """Whether `parse_items` would read these back with their types; otherwise they need JSON."""
     if not takes_items(setting):
         return False
@@ -50,7 +50,7 @@ def can_write_items(setting: Codec[Any], values: Sequence[Any]) -> bool:
     return all(type(item) in allowed for item in plain)
 
 
-def parse_items(setting: Codec[Any], text: str) -> list[Any] | None:
+def parse_items(setting: DeclaredType[Any], text: str) -> list[Any] | None:
     """Parse the typed items. An empty list becomes None if nullable. Raises ValidationError."""
     labels = setting_labels(setting)
     items = written_items(setting, labels)
@@ -68,7 +68,7 @@ def _key_or_text(labels: Labels, text: str) -> Any:
         return text  # a lazy choice, or a mistake that the field reports
 
 
-def from_variable(setting: Codec[Any], text: str) -> str:
+def from_variable(setting: DeclaredType[Any], text: str) -> str:
     """Prepare the value of an environment or .env variable for `Setting.parse`.
 
     In such a variable, commas separate list items even where they could be part of an item.
@@ -78,7 +78,7 @@ def from_variable(setting: Codec[Any], text: str) -> str:
     return written_items(setting, setting_labels(setting)).with_commas_as_separators(text)
 
 
-def without_empty_word(setting: Codec[Any], text: str) -> str:
+def without_empty_word(setting: DeclaredType[Any], text: str) -> str:
     """Replace "(empty)" with the JSON for the setting's empty value. Other input is unchanged."""
     if not is_empty_word(text):
         return text

@@ -1,4 +1,4 @@
-"""`Setting`: what a project declares. `codec` validates and stores its values."""
+"""`Setting`: what a project declares. `cleaning` validates its values; `codec` encodes them."""
 
 from __future__ import annotations
 
@@ -17,7 +17,8 @@ from django.utils.timezone import get_default_timezone
 from django.utils.translation import override
 
 from .. import schema  # submodules load on first use, not when settings.py is imported
-from .codec import Codec, FieldFactory, T, Text
+from .cleaning import Cleaner
+from .declared_type import FieldFactory, T, Text
 from .masking import MASK
 
 if TYPE_CHECKING:
@@ -68,7 +69,7 @@ class Options(TypedDict, total=False):
 
 
 @dataclass(frozen=True)
-class Setting(Codec[T]):
+class Setting(Cleaner[T]):
     """A declared setting. `declared()` reports what is wrong with it, by its name.
 
     `type` is a Python type, the name of a kind ("text", "email", "URL", "colour", "JSON", "choice",
