@@ -162,10 +162,10 @@ def flag_required(flag: str, redirect_to: Any = None) -> Callable[[ViewFunction]
             )
         owner = _bound_instance(view)
 
-        def make_check(args: Sequence[Any], kwargs: Mapping[str, Any]) -> _Check:
+        def make_check(args: Sequence[Any], kwargs: Mapping[str, Any]) -> _FlagCheck:
             if isinstance(args[0], View):  # a decorated method, called with `self`
-                return _Check(flag, redirect_to, view, args[0], args[1], args[2:], kwargs)
-            return _Check(flag, redirect_to, view, owner, args[0], args[1:], kwargs)
+                return _FlagCheck(flag, redirect_to, view, args[0], args[1], args[2:], kwargs)
+            return _FlagCheck(flag, redirect_to, view, owner, args[0], args[1:], kwargs)
 
         def respond(*args: Any, **kwargs: Any) -> Any:
             check = make_check(args, kwargs)
@@ -223,7 +223,7 @@ FlagRequiredMixin.__doc__ = None
 
 
 @dataclass
-class _Check:
+class _FlagCheck:
     """Checks the flag for one call of a view."""
 
     flag: str

@@ -29,7 +29,7 @@ from .cluster.report.status import ClusterStatus
 from .conf import get_config
 from .core.state import Candidate, Follower, Leader, PreCandidate
 from .live.cache import latest
-from .live.freshness import Reason, Verdict
+from .live.freshness import FreshnessVerdict, Reason
 from .node import instruments
 from .node.node import get_node
 from .storage.write_faults import require_readable
@@ -153,7 +153,7 @@ class _Health:
         yield family
         text = "1 for what is known about the values: current, unknown or behind."
         family = GaugeMetricFamily("raft_config_values", text, labels=["verdict"])
-        for verdict in Verdict:
+        for verdict in FreshnessVerdict:
             family.add_metric([verdict.value], float(verdict is freshness.verdict))
         yield family
         text = "For how long the values have not been known to be current."

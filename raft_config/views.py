@@ -333,7 +333,7 @@ def handle_read_index(node: Node, caller: Caller, body: bytes) -> bytes:
     _request(calls.Question, body)
     _require_member(node, caller)
     seconds = node.config.write_timeout_seconds
-    return _json(calls.Position(require_raft(node).read_index(timeout_seconds=seconds)))
+    return _json(calls.RequiredIndex(require_raft(node).read_index(timeout_seconds=seconds)))
 
 
 def handle_join(node: Node, caller: Caller, body: bytes) -> bytes:
@@ -350,7 +350,9 @@ def handle_join(node: Node, caller: Caller, body: bytes) -> bytes:
         url = node.address_of(error.leader_id)
         seconds = node.config.write_timeout_seconds
         return _json(node.transport.call(error.leader_id, url, "join", newcomer, seconds))
-    return _json(calls.Position(accepted.index if accepted else node.state.configuration.index))
+    return _json(
+        calls.RequiredIndex(accepted.index if accepted else node.state.configuration.index)
+    )
 
 
 def handle_operate(node: Node, caller: Caller, body: bytes) -> bytes:

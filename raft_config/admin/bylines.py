@@ -38,7 +38,7 @@ ORIGINS: Final[Mapping[str, Any]] = {
 
 
 @dataclass(frozen=True, slots=True)
-class Author:
+class Byline:
     """Who made a change, when, from where and why: a `Note`, prepared for display."""
 
     user: str
@@ -80,13 +80,13 @@ class Author:
         return str(ORIGINS.get(self.origin, self.origin))
 
 
-def author_of(note: Note, changed_name: str = "", expected: Sequence[str] = ()) -> Author:
+def author_of(note: Note, changed_name: str = "", expected: Sequence[str] = ()) -> Byline:
     """`expected` are the sentences that the app may have put before the comment."""
     comment = comment_in_words(note, changed_name, expected)
-    return Author(note.user, moment(note.changed_at), note.origin, note.node, comment)
+    return Byline(note.user, moment(note.changed_at), note.origin, note.node, comment)
 
 
-def author_of_change(change: records.Change) -> Author:
+def author_of_change(change: records.Change) -> Byline:
     return author_of(change.note, change.name, expected_sentences(change))
 
 

@@ -26,9 +26,9 @@ from ..writing.forecasting.trial import Clash, Present
 from ..writing.planning.plan import ChangePlan
 from ..writing.planning.schedule_changes import Replacement
 from .forms.why_and_when import Period
-from .setting_diffs import Step, coming_step
 from .switched_off import with_missed_changes
 from .timing import timing_in_words
+from .value_steps import ValueStep, coming_step
 from .wording import BRIEF, MAX_NAMED, WORDING
 
 ASKS_FOR_EFFECT: Final = "_effect"
@@ -207,7 +207,7 @@ class ChangePreview(EffectsInWords):
             if consequence.name not in self.plan.reset
         )
 
-    def steps(self) -> list[Step]:
+    def steps(self) -> list[ValueStep]:
         steps = (
             coming_step(name, self.replaced[name], self.texts[name]) for name in self.plan.names
         )

@@ -30,9 +30,9 @@ from ..state_machine import (
 from ..state_machine.state import Plan, Scheduled
 from ..state_machine.switching import changed_text
 from ..writing.planning.undo import can_undo_schedule_change, is_too_late_to_undo
-from .bylines import Author, author_of, author_of_change, sentences_for, sentences_of_request
-from .setting_diffs import Step, coming_step, step_of
+from .bylines import Byline, author_of, author_of_change, sentences_for, sentences_of_request
 from .times import moment, with_weekday, with_zone
+from .value_steps import ValueStep, coming_step, step_of
 from .wording import MAX_NAMED
 
 RowKind = Literal["made", "planned", "cancelled", "running", "interrupted", "request"]
@@ -47,8 +47,8 @@ class ChangeRow:
 
     kind: RowKind
     index: int
-    author: Author
-    steps: Sequence[Step]
+    author: Byline
+    steps: Sequence[ValueStep]
     may_change: bool = False
     """Whether the user may undo the change or, if it is still pending, cancel it."""
     starts_at: datetime | None = None

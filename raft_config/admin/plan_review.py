@@ -22,7 +22,7 @@ from ..history.timeline_text import requested_period_in_words
 from ..live.cache import latest
 from ..schema import label_of
 from ..state_machine import Origin
-from ..writing.answering.outcomes import Outcome
+from ..writing.answering.outcomes import WriteOutcome
 from ..writing.planning.plan import ChangePlan
 from ..writing.planning.rescheduling import Rescheduling
 from ..writing.planning.schedule_changes import Replacement
@@ -109,7 +109,7 @@ class PlanReview(SavingView):
         reviewed = [name for name in names if name in changed or not self.plan.switch.get(name)]
         return super().review_requirements(reviewed)
 
-    def undo_url(self, outcome: Outcome) -> str | None:
+    def undo_url(self, outcome: WriteOutcome) -> str | None:
         """No link for a `Rescheduling`: it may take several entries, and an undo reverts one."""
         return None if isinstance(self.plan, Rescheduling) else super().undo_url(outcome)
 

@@ -9,7 +9,7 @@ from django.utils.html import format_html
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_lazy
 
-from ..history.comparison import DisplayValue, Rule, Side, edited_rules
+from ..history.comparison import DisplayValue, RuleKey, Side, edited_rules
 from ..schema.conditions.phrases import phrase
 from ..schema.differences import NEW, OLD, SAME, Part, difference
 from .differences import inline_difference
@@ -76,11 +76,11 @@ def compare_rules(old: Side, new: Side) -> list[RuleLine]:
     return [*lines, _base_line(old, new)]
 
 
-def _whole_line(kind: LineKind, mark: str, rule: Rule, side: Side) -> RuleLine:
+def _whole_line(kind: LineKind, mark: str, rule: RuleKey, side: Side) -> RuleLine:
     return RuleLine(kind, [Part(mark, phrase(rule.condition))], [Part(mark, side.rules[rule].text)])
 
 
-def _kept_line(old_rule: Rule, new_rule: Rule, old: Side, new: Side) -> RuleLine:
+def _kept_line(old_rule: RuleKey, new_rule: RuleKey, old: Side, new: Side) -> RuleLine:
     old_value = old.rules[old_rule]
     new_value = new.rules[new_rule]
     if old_rule == new_rule:

@@ -25,7 +25,7 @@ from ..schema import label_of, labels_of, setting_of
 from ..state_machine import Origin, is_internal
 from ..templatetags.raft_config import raft_dates
 from ..writing.admitting import gate
-from ..writing.answering.outcomes import Outcome, Writable, earlier_outcome, write
+from ..writing.answering.outcomes import Writable, WriteOutcome, earlier_outcome, write
 from ..writing.answering.replay import Replay
 from ..writing.building.command_builder import Author, username_of
 from ..writing.forecasting.consequences import ConsequenceKind, Effects, muted_warnings
@@ -179,7 +179,7 @@ class SavingView:
             return HttpResponseRedirect(self.next_url([]))
         return self.report(outcome, outcome.names) if outcome else None
 
-    def report(self, outcome: Outcome, names: Sequence[str]) -> HttpResponseBase:
+    def report(self, outcome: WriteOutcome, names: Sequence[str]) -> HttpResponseBase:
         forget(self.request)
         if waiting := outcome.waiting:
             if waiting.is_repeated:
@@ -199,7 +199,7 @@ class SavingView:
             messages.warning(self.request, consequence.text)
         return HttpResponseRedirect(self.next_url(names))
 
-    def report_saved(self, outcome: Outcome) -> None:
+    def report_saved(self, outcome: WriteOutcome) -> None:
         """Say what has changed, with a link to undo it."""
         if not outcome.names:
             messages.info(self.request, _("The settings already have these values."))
@@ -230,7 +230,7 @@ class SavingView:
         message = raft_dates(message)
         messages.success(self.request, _with_link(message, url, link_label, is_undo=True))
 
-    def _report_cancelled(self, outcome: Outcome, *, was_scheduled: bool) -> None:
+    def _report_cancelled(self, outcome: WriteOutcome, *, was_scheduled: bool) -> None:
         """Report that a scheduled change, or else the end of a temporary value, was cancelled."""
         for consequence in outcome.consequences:
             if consequence.kind is ConsequenceKind.STILL_SCHEDULED:
@@ -244,12 +244,12 @@ class SavingView:
         message = text % labels_of(names)
         messages.success(self.request, _with_link(message, url, _("Undo"), is_undo=True))
 
-    def undo_url(self, outcome: Outcome) -> str | None:
+    def undo_url(self, outcome: WriteOutcome) -> str | None:
         """The undo link, or None unless an undo would restore the previous timeline."""
         url = self.page.link(Change, "revert", index=outcome.index)
         return url if url and can_undo(outcome.index, self.request.user) else None
 
-    def warn(self, outcome: Outcome) -> EffectsInWords:
+    def warn(self, outcome: WriteOutcome) -> EffectsInWords:
         times = outcome.apply_at, outcome.expires_at
         effects = EffectsInWords(outcome.differences, outcome.consequences, times)
         for warning in effects.warning_consequences:

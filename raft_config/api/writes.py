@@ -34,7 +34,7 @@ from ..schema import MASK, Conditional, declared
 from ..schema.text import is_doubtful_duration
 from ..state_machine import Origin
 from ..writing.admitting import gate
-from ..writing.answering.outcomes import Outcome, write
+from ..writing.answering.outcomes import WriteOutcome, write
 from ..writing.building.command_builder import Author
 from ..writing.forecasting.consequences import Consequence
 from ..writing.forecasting.dry_runs import catch_up_or_warn
@@ -172,7 +172,7 @@ class WritingView(SettingsView):
         outcome = self.write(make_plan, conflict_status)
         return self.outcome_response(outcome, warnings)
 
-    def write(self, make_plan: PlanMaker, status: HTTPStatus = HTTPStatus.CONFLICT) -> Outcome:
+    def write(self, make_plan: PlanMaker, status: HTTPStatus = HTTPStatus.CONFLICT) -> WriteOutcome:
         """Write the plan. `status` is the HTTP status to use for a conflict."""
         expected: dict[str, int] = {}
 
@@ -225,7 +225,7 @@ class WritingView(SettingsView):
         _add_warnings(data, warnings)
         return Response(data)
 
-    def outcome_response(self, outcome: Outcome, warnings: Warnings | None = None) -> Response:
+    def outcome_response(self, outcome: WriteOutcome, warnings: Warnings | None = None) -> Response:
         """Answer 200 for a change that is applied here, 202 for one that is stored for later.
 
         `warnings` are added to the outcome's own warnings.
@@ -233,7 +233,7 @@ class WritingView(SettingsView):
         index = outcome.index
         pending = {}
         if outcome.waiting:
-            outcome = Outcome(index, requests.consequences_of(index, self.request.user))
+            outcome = WriteOutcome(index, requests.consequences_of(index, self.request.user))
             pending = {"change_request": index}
         elif outcome.schedule_id:
             pending = {"schedule_id": outcome.schedule_id}

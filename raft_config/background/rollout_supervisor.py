@@ -46,7 +46,7 @@ from ..schema import present_names, setting_of
 from ..state_machine import ROLLOUTS, Command, Origin
 from ..storage.buckets import Tally
 from ..storage.state_machine import DatabaseMachine
-from ..storage.tallies import COUNTS, GUARD, Hold, Point, Progress, Tallies
+from ..storage.tallies import COUNTS, GUARD, Hold, Point, RolloutCheck, Tallies
 from ..writing.building.command_builder import Author, build_note
 from ..writing.sending import delivery
 
@@ -207,7 +207,7 @@ def _propose(current: RolloutStatus, action: str, origin: str) -> _Failure:
     return _Failure()
 
 
-def _gather_counts(node: Node, current: RolloutStatus, now: float) -> Progress:
+def _gather_counts(node: Node, current: RolloutStatus, now: float) -> RolloutCheck:
     """The progress with the counts of all nodes. A silent node keeps its previous counts."""
     before = current.progress
     step = (current.rollout.id, current.rollout.step)

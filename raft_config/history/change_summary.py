@@ -113,7 +113,7 @@ def summarize(
     more = len(clauses) - style.max_clauses
     if more > 0:
         text = ngettext("and %(more)s more", "and %(more)s more", more)
-        clauses[style.max_clauses :] = [_Clause(text, {"more": str(more)})]
+        clauses[style.max_clauses :] = [_Statement(text, {"more": str(more)})]
     # Only our own words get a capital letter, never a value.
     (template, facts), *others = clauses
     sentence = style.fill(capfirst(template), **facts)
@@ -122,7 +122,7 @@ def summarize(
     return sentence
 
 
-class _Clause(NamedTuple):
+class _Statement(NamedTuple):
     template: str
     facts: dict[str, str] = {}  # noqa: RUF012 - never changed
 
@@ -137,7 +137,7 @@ class _Summarizer:
     is_expiry: bool
     """Whether the change is known to be the end of a temporary value."""
 
-    def clauses(self) -> Iterator[_Clause]:
+    def clauses(self) -> Iterator[_Statement]:
         """Yield the clauses of the summary. There is always at least one."""
         before, after = self.before, self.after
         old, new = self._side(before.value_text), self._side(after.value_text)
@@ -161,15 +161,15 @@ class _Summarizer:
         if clauses:
             yield from clauses
         elif new.rules:
-            yield _Clause(_("the same rules as before"))
+            yield _Statement(_("the same rules as before"))
         else:
             value = self._mark_default(new.base, self.style.value(new.base.text))
-            yield _Clause(_("%(value)s, as before"), {"value": value})
+            yield _Statement(_("%(value)s, as before"), {"value": value})
         if before.is_off and after.is_off:
-            yield _Clause(_("still switched off"))
+            yield _Statement(_("still switched off"))
             yield from self._describe_value_while_off()
 
-    def _describe_value_while_off(self) -> Iterator[_Clause]:
+    def _describe_value_while_off(self) -> Iterator[_Statement]:
         """Say what visitors get, which the values before and after the change do not tell."""
         setting = self.after.setting
         if setting is None or setting.is_flag:
@@ -178,47 +178,47 @@ class _Summarizer:
         new = self._side(self.after.meanwhile_text).base
         is_kept = old.key == new.key
         template = _("visitors keep %(value)s") if is_kept else _("visitors get %(value)s")
-        yield _Clause(template, {"value": self.style.value(new.text)})
+        yield _Statement(template, {"value": self.style.value(new.text)})
 
     def _side(self, text: str | None) -> Side:
         return side_of(self.after.name, text, self.style.write)
 
-    def _describe_switch(self) -> Iterator[_Clause]:
+    def _describe_switch(self) -> Iterator[_Statement]:
         if self.before.is_off != self.after.is_off:
-            yield _Clause(_("switched off") if self.after.is_off else _("resumed"))
+            yield _Statement(_("switched off") if self.after.is_off else _("resumed"))
 
-    def _describe_rollout(self) -> Iterator[_Clause]:
+    def _describe_rollout(self) -> Iterator[_Statement]:
         old, new = self.before.rollout, self.after.rollout
         new_text = self.after.value_text
         if new and new.is_paused and not (old and old.is_paused):
-            yield _Clause(_("roll-out paused"))
+            yield _Statement(_("roll-out paused"))
         elif new and not old:
             # A new roll-out stores the value it started from in `before`. If that is not the
             # previous value, the roll-out is continuing after a temporary value.
             is_continued = (
                 new.step or state_in(self.after.name, new.before).value != self.before.value
             )
-            yield _Clause(_("roll-out continued") if is_continued else _("roll-out started"))
+            yield _Statement(_("roll-out continued") if is_continued else _("roll-out started"))
         elif new and old and old.is_paused and not new.is_paused:
-            yield _Clause(_("roll-out continued"))
+            yield _Statement(_("roll-out continued"))
         elif old and not new and self.is_expiry:
-            yield _Clause(_("roll-out stopped"))
+            yield _Statement(_("roll-out stopped"))
         elif old and not new and self.is_temporary:
             # The last step of a roll-out with an end looks like a temporary value that gives
             # everybody the new value. Only the comment tells them apart.
             if not self._gives_everybody(old):
-                yield _Clause(_("roll-out interrupted"))
+                yield _Statement(_("roll-out interrupted"))
         elif old and not new and old.is_taken_back_by(new_text):
-            yield _Clause(_("roll-out taken back"))
+            yield _Statement(_("roll-out taken back"))
         elif old and not new:
             is_finished = old.is_finished_by(new_text)  # otherwise it may only be interrupted
-            yield _Clause(_("roll-out finished") if is_finished else _("roll-out stopped"))
+            yield _Statement(_("roll-out finished") if is_finished else _("roll-out stopped"))
 
     def _gives_everybody(self, rollout: Rollout) -> bool:
         drops_rules = len(self.after.cases) < len(self.before.cases)
         return drops_rules and rollout.is_finished_by(self.after.value_text)
 
-    def _describe_rules(self, old: Side, new: Side) -> Iterator[_Clause]:
+    def _describe_rules(self, old: Side, new: Side) -> Iterator[_Statement]:
         """Describe the new rules from top to bottom, and then the rules that were removed."""
         removed = {rule: value for rule, value in old.rules.items() if rule not in new.rules}
         edited = edited_rules(old, new)
@@ -229,7 +229,9 @@ class _Summarizer:
                 if value.key != old.rules[rule].key:
                     who = self._audience(rule.condition)
                     for change in self._changes(old.rules[rule], value):
-                        yield _Clause(_("for %(who)s: %(change)s"), {"who": who, "change": change})
+                        yield _Statement(
+                            _("for %(who)s: %(change)s"), {"who": who, "change": change}
+                        )
             elif rule in edited:
                 earlier = edited[rule]
                 kept.append(earlier)
@@ -238,15 +240,15 @@ class _Summarizer:
             else:
                 who = self._audience(rule.condition)
                 facts = {"who": who, "value": self.style.value(value.text, NEW)}
-                yield _Clause(_("added %(who)s: %(value)s"), facts)
+                yield _Statement(_("added %(who)s: %(value)s"), facts)
         for rule in removed:
-            yield _Clause(_("removed %(what)s"), {"what": self._audience(rule.condition)})
+            yield _Statement(_("removed %(what)s"), {"what": self._audience(rule.condition)})
         if kept != [rule for rule in old.rules if rule not in removed]:
-            yield _Clause(_("rules reordered"))
+            yield _Statement(_("rules reordered"))
         if old.salt and new.salt and old.salt != new.salt:
-            yield _Clause(_("visitors reassigned to the shares"))
+            yield _Statement(_("visitors reassigned to the shares"))
 
-    def _describe_edited_rule(self, old: Condition, new: Condition) -> Iterator[_Clause]:
+    def _describe_edited_rule(self, old: Condition, new: Condition) -> Iterator[_Statement]:
         """Describe what each of a rule's lists gained and lost, and then any other edit."""
         who = self.style.mark(audience(new, MAX_EDITED_LIST))
         described = list(old.clauses)
@@ -254,7 +256,7 @@ class _Summarizer:
             if _is_list_edit(before, after):
                 described[place] = after
                 for change in self._list_changes(before.operands, after.operands):
-                    yield _Clause(_("for %(who)s: %(change)s"), {"who": who, "change": change})
+                    yield _Statement(_("for %(who)s: %(change)s"), {"who": who, "change": change})
         if tuple(described) != new.clauses:
             yield self._describe_edit(Condition(tuple(described)), new)
 
@@ -269,26 +271,26 @@ class _Summarizer:
             changes.append(self.style.fill(template, what=self.style.mark(listed, kind)))
         return changes or [_("nothing added or removed")]
 
-    def _describe_edit(self, old: Condition, new: Condition) -> _Clause:
+    def _describe_edit(self, old: Condition, new: Condition) -> _Statement:
         """Describe a rule that has the same value, but a different share or different operands."""
         if old.comparisons != new.comparisons or old.share_of != new.share_of:
-            return _Clause(
+            return _Statement(
                 _("rule %(change)s"), {"change": self._format_difference(phrase(old), phrase(new))}
             )
         facts = {"change": self._format_difference(_share_phrase(old), _share_phrase(new))}
         if not new.comparisons:
-            return _Clause(_("share %(change)s"), facts)
+            return _Statement(_("share %(change)s"), facts)
         facts["who"] = self._audience(Condition(new.comparisons))
-        return _Clause(_("share %(change)s for %(who)s"), facts)
+        return _Statement(_("share %(change)s for %(who)s"), facts)
 
-    def _describe_base(self, old: Side, new: Side) -> Iterator[_Clause]:
+    def _describe_base(self, old: Side, new: Side) -> Iterator[_Statement]:
         if old.base.key == new.base.key:
             return
         if not new.rules:
             yield from self._describe_replacement(old.base, new.base)
             return
         for change in self._changes(old.base, new.base):
-            yield _Clause(_("for everybody else: %(change)s"), {"change": change})
+            yield _Statement(_("for everybody else: %(change)s"), {"change": change})
 
     def _changes(self, old: DisplayValue, new: DisplayValue) -> list[str]:
         return [
@@ -296,26 +298,26 @@ class _Summarizer:
             for template, facts in self._describe_replacement(old, new)
         ]
 
-    def _describe_replacement(self, old: DisplayValue, new: DisplayValue) -> Iterator[_Clause]:
+    def _describe_replacement(self, old: DisplayValue, new: DisplayValue) -> Iterator[_Statement]:
         """Describe a replaced value: both values in full if they are short, else the difference."""
-        by_item: list[_Clause] = []
+        by_item: list[_Statement] = []
         if old.is_long or new.is_long:
             by_item = list(self._describe_items(old, new))
         if by_item:
             yield from by_item
         elif parts := _long_difference(old.text, new.text):
-            yield _Clause("%(change)s", {"change": self.style.by_word(parts)})
+            yield _Statement("%(change)s", {"change": self.style.by_word(parts)})
         else:
             first, second = self.style.pair(old.text, new.text)
             change = self.style.between(
                 self._mark_default(old, first), self._mark_default(new, second)
             )
-            yield _Clause("%(change)s", {"change": change})
+            yield _Statement("%(change)s", {"change": change})
             return
         if new.is_default:
             yield from self._back_to_default()
 
-    def _describe_items(self, old: DisplayValue, new: DisplayValue) -> Iterator[_Clause]:
+    def _describe_items(self, old: DisplayValue, new: DisplayValue) -> Iterator[_Statement]:
         """Describe the items added to or removed from a list.
 
         Yield nothing if the values are not lists, or if only the order differs.
@@ -326,7 +328,7 @@ class _Summarizer:
         for template, kind, items in _added_and_removed(old.items, new.items):
             # Further items would be truncated anyway.
             written = self.style.write(setting, items[: self.style.width])
-            yield _Clause(template, {"what": self.style.value(written, kind)})
+            yield _Statement(template, {"what": self.style.value(written, kind)})
 
     def _format_difference(self, old: str, new: str) -> str:
         if parts := _long_difference(old, new):
@@ -338,8 +340,8 @@ class _Summarizer:
             return written
         return self.style.fill(_("%(value)s (default)"), value=written)
 
-    def _back_to_default(self) -> list[_Clause]:
-        return [_Clause(_("back to the default"))] if self.style.marks_defaults else []
+    def _back_to_default(self) -> list[_Statement]:
+        return [_Statement(_("back to the default"))] if self.style.marks_defaults else []
 
     def _audience(self, rule: Condition) -> str:
         width = self.style.width

@@ -41,7 +41,7 @@ class DisplayValue:
         return len(self.items or ()) > MAX_SHORT or len(self.text) > MAX_SHORT
 
 
-class Rule(NamedTuple):
+class RuleKey(NamedTuple):
     """Identifies a rule. Its condition alone does not: `33 %: red; 33 %: blue` are two rules."""
 
     condition: Condition
@@ -52,7 +52,7 @@ class Side(NamedTuple):
     """The setting before or after the change."""
 
     base: DisplayValue
-    rules: dict[Rule, DisplayValue]
+    rules: dict[RuleKey, DisplayValue]
     salt: str = ""
 
 
@@ -86,12 +86,12 @@ def decoded_side(write: WriteValue, setting: Setting[Any], decoded: Any) -> Side
     occurrences: Counter[Condition] = Counter()
     for _text, condition, value in decoded.rules:
         occurrences[condition] += 1
-        rules[Rule(condition, occurrences[condition])] = for_display(value)
+        rules[RuleKey(condition, occurrences[condition])] = for_display(value)
     base = for_display(for_everybody(decoded))
     return Side(base, rules, salt=decoded.salt if decoded.has_shares else "")
 
 
-def lost_rules(old: Side, new: Side) -> set[Rule]:
+def lost_rules(old: Side, new: Side) -> set[RuleKey]:
     """The old rules whose condition is gone, even if an edited rule has taken their place.
 
     If a split into equal shares has fewer arms now, these are the arms whose values are gone.
@@ -111,9 +111,9 @@ def _count_values(side: Side) -> Counter[tuple[Condition, str]]:
     return Counter((rule.condition, value.key) for rule, value in side.rules.items())
 
 
-def edited_rules(old: Side, new: Side) -> dict[Rule, Rule]:
+def edited_rules(old: Side, new: Side) -> dict[RuleKey, RuleKey]:
     """Map each rule of which only the share or the operands were edited to the old rule."""
-    candidates: dict[tuple[object, str], list[Rule]] = {}
+    candidates: dict[tuple[object, str], list[RuleKey]] = {}
     for rule, value in old.rules.items():
         if rule not in new.rules:
             candidates.setdefault((_structure(rule), value.key), []).append(rule)
@@ -125,7 +125,7 @@ def edited_rules(old: Side, new: Side) -> dict[Rule, Rule]:
     return edited
 
 
-def _structure(rule: Rule) -> Sequence[tuple[str, str]]:
+def _structure(rule: RuleKey) -> Sequence[tuple[str, str]]:
     """The attributes and operators of a rule, which survive an edit of its share or operands."""
     clauses = rule.condition.clauses
     return tuple((part.attribute, part.operator.removesuffix(" one of")) for part in clauses)

@@ -61,7 +61,7 @@ class Explanation:
         return self.reason
 
 
-class _Check(NamedTuple):
+class _ConditionCheck(NamedTuple):
     holds: bool | None
     """None if the result depends on an unknown attribute."""
     reason: str
@@ -142,7 +142,7 @@ def explain_conditions(name: str, conditional: Conditional, visitor: Visitor) ->
             Verdict(text, decides=False, reason=failure) for text, _value in conditional.cases
         )
         return Explanation(value, "cluster", failure, verdicts=tuple(failed))
-    skipped = _Check(holds=False, reason=_("an earlier condition decides"))
+    skipped = _ConditionCheck(holds=False, reason=_("an earlier condition decides"))
     checks += [skipped] * (len(conditional.rules) - len(checks))
     verdicts = []
     open_rules = []  # those that may or may not hold
@@ -176,13 +176,13 @@ def explain_conditions(name: str, conditional: Conditional, visitor: Visitor) ->
     )
 
 
-def _checks(conditional: Conditional, visitor: Visitor, salt: str) -> Iterator[_Check]:
+def _checks(conditional: Conditional, visitor: Visitor, salt: str) -> Iterator[_ConditionCheck]:
     """Yield a check for each condition, up to the first one that certainly holds."""
     taken: defaultdict[str, float] = defaultdict(float)
     perhaps: defaultdict[str, float] = defaultdict(float)  # shares of conditions that may hold
     for text, condition, value in conditional.rules:
         if not condition.is_readable:
-            yield _Check(holds=False, reason=rule_problem(text, value), is_unreadable=True)
+            yield _ConditionCheck(holds=False, reason=rule_problem(text, value), is_unreadable=True)
             continue
         check = _check_comparisons(condition, visitor)
         basis = condition.share_of
@@ -196,13 +196,15 @@ def _checks(conditional: Conditional, visitor: Visitor, salt: str) -> Iterator[_
                 if share_check.holds is False:
                     check = share_check
         if check.holds is not False and not is_readable_rule(text, value):
-            check = _Check(holds=False, reason=rule_problem(text, value), is_unreadable=True)
+            check = _ConditionCheck(
+                holds=False, reason=rule_problem(text, value), is_unreadable=True
+            )
         yield check
         if check.holds:
             return
 
 
-def _check_comparisons(condition: Condition, visitor: Visitor) -> _Check:
+def _check_comparisons(condition: Condition, visitor: Visitor) -> _ConditionCheck:
     unknown = set()
     for clause in condition.comparisons:
         holds = clause.holds(visitor)
@@ -210,17 +212,17 @@ def _check_comparisons(condition: Condition, visitor: Visitor) -> _Check:
             unknown.add(clause.attribute)
         elif not holds:
             facts = {"condition": clause.phrase, "who": _visitor_name(visitor)}
-            return _Check(
+            return _ConditionCheck(
                 holds=False, reason=_("“%(condition)s” does not hold for %(who)s") % facts
             )
     if unknown:
         return _unavailable(unknown)
-    return _Check(holds=True, reason=_("it holds for %s") % _visitor_name(visitor))
+    return _ConditionCheck(holds=True, reason=_("it holds for %s") % _visitor_name(visitor))
 
 
 def _check_share(
     condition: Condition, visitor: Visitor, salt: str, start: float, perhaps: float
-) -> _Check:
+) -> _ConditionCheck:
     """Check whether the visitor's position is within the condition's share.
 
     Earlier shares cover the positions up to `start`, and may cover `perhaps` percent more.
@@ -232,11 +234,11 @@ def _check_share(
     if basis and _is_unknown(basis, visitor):
         return _unavailable({basis})
     if position == math.inf and basis:
-        return _Check(
+        return _ConditionCheck(
             holds=False, reason=_("%(who)s has no %(attribute)s") % {"who": who, "attribute": basis}
         )
     if position == math.inf or end <= position < end + perhaps:
-        return _Check(None, _("it depends on who the visitor is"))
+        return _ConditionCheck(None, _("it depends on who the visitor is"))
     if basis:
         who = _("the %(attribute)s of %(who)s") % {"who": who, "attribute": basis}
     # Rounded down, with as many decimals as the share has: 49.7 must not become 50.
@@ -246,8 +248,12 @@ def _check_share(
     facts = {"who": who, "place": f"{rounded:g} %"}
     facts["share"] = f"{start:g}\N{EN DASH}{end:g} %" if start else f"{end:g} %"
     if start <= position < end:
-        return _Check(holds=True, reason=_("%(who)s is at %(place)s, within %(share)s") % facts)
-    return _Check(holds=False, reason=_("%(who)s is at %(place)s, outside %(share)s") % facts)
+        return _ConditionCheck(
+            holds=True, reason=_("%(who)s is at %(place)s, within %(share)s") % facts
+        )
+    return _ConditionCheck(
+        holds=False, reason=_("%(who)s is at %(place)s, outside %(share)s") % facts
+    )
 
 
 def _is_unknown(attribute: str, visitor: Visitor) -> bool:
@@ -257,9 +263,9 @@ def _is_unknown(attribute: str, visitor: Visitor) -> bool:
     )
 
 
-def _unavailable(attributes: Iterable[str]) -> _Check:
+def _unavailable(attributes: Iterable[str]) -> _ConditionCheck:
     missing = ", ".join(f"{name}=…" for name in sorted(attributes))
-    return _Check(None, _("add %s to find out") % missing)
+    return _ConditionCheck(None, _("add %s to find out") % missing)
 
 
 def _visitor_name(visitor: Visitor) -> str:

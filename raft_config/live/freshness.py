@@ -36,7 +36,7 @@ LATE_SECONDS: Final = 5.0
 """How long an entry may be missing, or a heartbeat overdue. An election takes less time."""
 
 
-class Verdict(str, Enum):
+class FreshnessVerdict(str, Enum):
     CURRENT = "current"
     UNKNOWN = "unknown"
     BEHIND = "behind"
@@ -93,14 +93,14 @@ class Freshness:
     """
 
     @property
-    def verdict(self) -> Verdict:
+    def verdict(self) -> FreshnessVerdict:
         if not self.has_values or not EVIDENCE.isdisjoint(self.reasons):
-            return Verdict.BEHIND
-        return Verdict.UNKNOWN if self.reasons else Verdict.CURRENT
+            return FreshnessVerdict.BEHIND
+        return FreshnessVerdict.UNKNOWN if self.reasons else FreshnessVerdict.CURRENT
 
     @property
     def may_serve_visitors(self) -> bool:
-        return self.verdict is not Verdict.BEHIND or self.is_last_resort
+        return self.verdict is not FreshnessVerdict.BEHIND or self.is_last_resort
 
     @property
     def listed_reasons(self) -> str:
@@ -152,9 +152,11 @@ def freshness(*, extra_seconds: float = 0.0) -> Freshness:
     except (DatabaseFailure, TimeoutError):
         return _without_database(node, loaded, extra_seconds)
     # Entries are committed a moment before this process learns of them.
-    was_in_service = before is not None and before[1].verdict is not Verdict.BEHIND
+    was_in_service = before is not None and before[1].verdict is not FreshnessVerdict.BEHIND
     if not (
-        was_in_service or result.verdict is Verdict.BEHIND or reads_reflect(state.last_applied)
+        was_in_service
+        or result.verdict is FreshnessVerdict.BEHIND
+        or reads_reflect(state.last_applied)
     ):
         result = result.with_reasons(Reason.CATCHING_UP)
     if loaded.refresher.problem is not None:
@@ -269,7 +271,9 @@ def _with_peer_evidence(
     if not state.has_caught_up:
         # While it replays the log, a new node may count as no member, rather than as catching up.
         return result
-    if result.verdict is Verdict.BEHIND and not node.following.has_better_source(state, version):
+    if result.verdict is FreshnessVerdict.BEHIND and not node.following.has_better_source(
+        state, version
+    ):
         return replace(result, is_last_resort=True)
     return result
 

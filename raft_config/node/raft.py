@@ -53,7 +53,7 @@ from ..process.refresher import refresher_of
 from ..process.threads import Call, run_in_thread
 from ..state_machine import AnyCommand, encode_command, entry_version
 from ..transport import tracing
-from ..transport.calls import Appended, Keys, Position, Reached, read_reply
+from ..transport.calls import Appended, Keys, Reached, RequiredIndex, read_reply
 from . import instruments
 from .copies import Standing
 from .dispatcher import HELD_SECONDS, PeerDispatcher, Transport
@@ -179,7 +179,7 @@ class RaftNode(Node):
         if leader_id == self.node_id:
             return self.read_index(timeout_seconds=timeout_seconds)
         reply = self._call_leader(leader_id, "read_index", {}, timeout_seconds)
-        return read_reply(Position, leader_id, reply).index
+        return read_reply(RequiredIndex, leader_id, reply).index
 
     def require_leadership(self, timeout_seconds: float) -> None:
         """A follower waits for the next heartbeat, because it may be elected if none comes."""

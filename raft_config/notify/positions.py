@@ -17,7 +17,7 @@ from .muting import is_muted, is_site_new, remember_site
 
 
 @dataclass(frozen=True, slots=True)
-class Position:
+class DeliveryPosition:
     """The record of one target. Times are seconds since the epoch."""
 
     index: int
@@ -41,9 +41,11 @@ class Position:
     """The index of the entry that has stored this record; 0 if there is none."""
 
 
-def positions(node: Node) -> dict[str, Position]:
+def positions(node: Node) -> dict[str, DeliveryPosition]:
     """The position of each target, by name. A new target has none."""
-    field_names = {field.name for field in fields(Position)}  # a later release may store more
+    field_names = {
+        field.name for field in fields(DeliveryPosition)
+    }  # a later release may store more
     values = node.storage.values(BOOKMARKS + target.name for target in node.config.notify)
     by_target = {}
     for target in node.config.notify:
@@ -51,16 +53,18 @@ def positions(node: Node) -> dict[str, Position]:
         if value is None:
             continue
         stored = json.loads(value.text)
-        position = Position(**{key: stored[key] for key in field_names & stored.keys()})
+        position = DeliveryPosition(**{key: stored[key] for key in field_names & stored.keys()})
         if stored.get("address", target.digest) != target.digest:
             # The target's address has changed, so the failures of the former one no longer apply.
             busy_until = 0.0 if position.problem else position.busy_until
-            position = Position(position.index, busy_until, reached=position.reached)
+            position = DeliveryPosition(position.index, busy_until, reached=position.reached)
         by_target[target.name] = replace(position, stored_at=value.index)
     return by_target
 
 
-def store(target: Target, position: Position, timeout_seconds: float | None = None) -> Position:
+def store(
+    target: Target, position: DeliveryPosition, timeout_seconds: float | None = None
+) -> DeliveryPosition:
     """Store the position by compare-and-set on `stored_at`.
 
     Raises ConflictError if the record has changed since, and the errors of `send`.
@@ -88,4 +92,4 @@ def begin(node: Node, timeout_seconds: float | None = None) -> None:
             remember_site(node, timeout_seconds)
         for target in new_targets:
             with suppress(ConflictError):
-                store(target, Position(node.storage.version()), timeout_seconds)
+                store(target, DeliveryPosition(node.storage.version()), timeout_seconds)

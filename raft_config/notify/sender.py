@@ -27,7 +27,7 @@ from ..state_machine import REWRITE_VERSION
 from .channels import ANSWER_SECONDS, DeliveryResult, deliver
 from .messages import Message, messages, next_entries
 from .muting import is_muted, is_site_new
-from .positions import Position, begin, positions, store
+from .positions import DeliveryPosition, begin, positions, store
 
 logger = logging.getLogger("raft_config")
 
@@ -65,11 +65,11 @@ def send_waiting(node: Node, target: Target, *, at_once: bool = False) -> None:
                 has_sent = True
             done_index = max(done_index, page[-1])
         if has_sent or done_index != position.index:
-            idle = Position(done_index, refused=position.refused, sent_at=position.sent_at)
+            idle = DeliveryPosition(done_index, refused=position.refused, sent_at=position.sent_at)
             store(target, replace(idle, stored_at=position.stored_at))
 
 
-def _attempt(target: Target, position: Position, message: Message) -> Position:
+def _attempt(target: Target, position: DeliveryPosition, message: Message) -> DeliveryPosition:
     """Send one message, and return the new position. It is stored only after a failure."""
     # A single log entry records the previous message as sent, and takes the lease for this one.
     until = time.time() + LEASE_SECONDS
@@ -84,17 +84,19 @@ def _attempt(target: Target, position: Position, message: Message) -> Position:
         logger.warning(
             "A notification has not reached all of %s (%s)", target.name, outcome.refused
         )
-    return Position(
+    return DeliveryPosition(
         message.index, refused=outcome.refused, sent_at=time.time(), stored_at=position.stored_at
     )
 
 
-def _keep_interval(target: Target, position: Position) -> None:
+def _keep_interval(target: Target, position: DeliveryPosition) -> None:
     interval = KINDS[target.kind].interval_seconds
     time.sleep(max(0.0, min(interval, position.sent_at + interval - time.time())))
 
 
-def _note_failure(target: Target, position: Position, outcome: DeliveryResult) -> Position:
+def _note_failure(
+    target: Target, position: DeliveryPosition, outcome: DeliveryResult
+) -> DeliveryPosition:
     failures = position.failures + 1
     pause = max(min(2**failures, LONGEST_PAUSE_SECONDS), outcome.retry_after_seconds)
     if outcome.is_gone:
@@ -115,7 +117,7 @@ def _note_failure(target: Target, position: Position, outcome: DeliveryResult) -
     return store(target, failed)
 
 
-def _wait_seconds(position: Position) -> float:
+def _wait_seconds(position: DeliveryPosition) -> float:
     """How long to wait before sending. An implausibly long wait, from a wrong clock, is ignored."""
     if position.is_gone:
         return math.inf
@@ -164,7 +166,7 @@ class Sender:
         must_begin = known and not self._has_begun and is_site_new(node) and not is_muted(node)
         for target in node.config.notify:
             # While the history is empty, store nothing for a new target: the node must stay unused.
-            position = known.get(target.name, Position(0))
+            position = known.get(target.name, DeliveryPosition(0))
             if not (must_begin or next_entries(position.index, 1)):
                 continue
             pause = 0.0 if must_begin else _wait_seconds(position)

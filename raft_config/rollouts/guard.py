@@ -24,7 +24,7 @@ from django.utils.translation import gettext_lazy
 
 from ..live.rollout import Rollout
 from ..storage.buckets import MARKS, Tally
-from .rates import FULL_WEIGHT, Comparison, Counter, Sizes, compare, sizes, visitors
+from .rates import FULL_WEIGHT, Counter, RateComparison, Sizes, compare, sizes, visitors
 from .shares import has_later_share
 
 if TYPE_CHECKING:
@@ -77,7 +77,7 @@ class Measure:
     """The smallest excess that is worth a person's time, for harm that may be intended."""
     is_time: bool = False
 
-    def is_notable(self, rates: Comparison) -> bool:
+    def is_notable(self, rates: RateComparison) -> bool:
         new, old = rates.new.value, rates.old.value
         if self is FAILED:
             return True
@@ -85,7 +85,7 @@ class Measure:
         allowed = self.factor * old if self.is_time else min(self.factor * old, (1 + old) / 2)
         return new > allowed + self.least
 
-    def is_shown_harmless(self, rates: Comparison, min_requests: int) -> bool:
+    def is_shown_harmless(self, rates: RateComparison, min_requests: int) -> bool:
         if rates.most_excess(self.factor) > self.margin / min_requests:
             return False
         return self is not FAILED or rates.new.limit(1) < HALF
@@ -134,7 +134,7 @@ MEASURES: Final = (
 VISITORS: Final = "visitors"
 
 
-class Verdict(NamedTuple):
+class GuardVerdict(NamedTuple):
     """An outcome, its reason with the numbers that decided, and the key of their `Figure`."""
 
     outcome: GuardOutcome
@@ -152,7 +152,9 @@ class Figure(NamedTuple):
     decides: bool
 
 
-def judge(tally: Tally, rollout: Rollout, *, gap: str = "", can_defer: bool = False) -> Verdict:
+def judge(
+    tally: Tally, rollout: Rollout, *, gap: str = "", can_defer: bool = False
+) -> GuardVerdict:
     """The verdict on a watched step.
 
     `gap` is a sentence that names the nodes whose counts are missing. With a gap, the remaining
@@ -169,14 +171,16 @@ def judge(tally: Tally, rollout: Rollout, *, gap: str = "", can_defer: bool = Fa
     client_comparisons = comparisons if clients == tally else compared(clients)
     verdict = _doubt(clients, client_comparisons, rollout) or _doubt(tally, comparisons, rollout)
     if not verdict and gap:
-        verdict = Verdict(GuardOutcome.WAITS, gap)
+        verdict = GuardVerdict(GuardOutcome.WAITS, gap)
     elif not verdict:
         verdict = _missing_evidence(clients, client_comparisons, rollout.min_requests)
         # Without any request, nothing shows that the guard could watch the next step.
         if verdict and can_defer and (tally.new.requests or tally.old.requests):
             verdict = verdict._replace(outcome=GuardOutcome.DEFERS)
     if not verdict:
-        return Verdict(GuardOutcome.PASSES, _("The counts show that the new value does no harm."))
+        return GuardVerdict(
+            GuardOutcome.PASSES, _("The counts show that the new value does no harm.")
+        )
     if has_unanswered and verdict.key == FAILED.key:
         note = _("That includes requests which have no answer yet.")
         return verdict._replace(reason=f"{verdict.reason} {note}")
@@ -184,25 +188,25 @@ def judge(tally: Tally, rollout: Rollout, *, gap: str = "", can_defer: bool = Fa
 
 
 def _harm(
-    tally: Tally, comparisons: Mapping[Measure, Comparison], rollout: Rollout
-) -> Verdict | None:
+    tally: Tally, comparisons: Mapping[Measure, RateComparison], rollout: Rollout
+) -> GuardVerdict | None:
     steps = len(rollout.steps)
     failures = comparisons[FAILED]
     if failures.evidence >= PROOF * steps:
         weighted = _("Adjusted for heavy users, that is %(new)s against %(old)s.")
         reason = f"{counts_in_words(tally)} {weighted % _facts(FAILED, failures)}"
-        return Verdict(GuardOutcome.FAILS, reason, FAILED.key)
+        return GuardVerdict(GuardOutcome.FAILS, reason, FAILED.key)
     for measure, rates in comparisons.items():
         is_proven = rates.evidence >= PROOF_TO_HOLD * steps and measure.is_notable(rates)
         if is_proven or _is_obvious(tally, measure, rates, rollout.min_requests):
-            return Verdict(GuardOutcome.HELD, _rates_in_words(measure, rates), measure.key)
+            return GuardVerdict(GuardOutcome.HELD, _rates_in_words(measure, rates), measure.key)
     groups = sizes(tally)
     if groups.evidence >= PROOF_TO_HOLD * steps:
-        return Verdict(GuardOutcome.HELD, _mismatch_in_words(groups), VISITORS)
+        return GuardVerdict(GuardOutcome.HELD, _mismatch_in_words(groups), VISITORS)
     return None
 
 
-def _is_obvious(tally: Tally, measure: Measure, rates: Comparison, min_requests: int) -> bool:
+def _is_obvious(tally: Tally, measure: Measure, rates: RateComparison, min_requests: int) -> bool:
     """Whether the harm is obvious, although there are too few visitors for statistical proof.
 
     At least two buckets must be harmed, because one alone may be a stuck client.
@@ -222,12 +226,12 @@ def _is_obvious(tally: Tally, measure: Measure, rates: Comparison, min_requests:
 
 
 def _doubt(
-    tally: Tally, comparisons: Mapping[Measure, Comparison], rollout: Rollout
-) -> Verdict | None:
+    tally: Tally, comparisons: Mapping[Measure, RateComparison], rollout: Rollout
+) -> GuardVerdict | None:
     for measure, rates in comparisons.items():
         if rates.evidence >= DOUBT and measure.is_notable(rates):
             reason = _("The new value seems to be worse, but it is too early to say.")
-            return Verdict(
+            return GuardVerdict(
                 GuardOutcome.DOUBTS, f"{reason} {_rates_in_words(measure, rates)}", measure.key
             )
     # One stuck client can make half of the requests of a small share, so allow for that. But not at
@@ -236,20 +240,20 @@ def _doubt(
     may_be_one_client = comparisons[FAILED].new.value < HALF and has_later_share(rollout)
     if tally.new.failed >= HALF * tally.new.requests > 0 and not may_be_one_client:
         reason = _("At least half of the requests fail with the new value.")
-        return Verdict(GuardOutcome.DOUBTS, f"{reason} {counts_in_words(tally)}", FAILED.key)
+        return GuardVerdict(GuardOutcome.DOUBTS, f"{reason} {counts_in_words(tally)}", FAILED.key)
     return None
 
 
 def _missing_evidence(
-    tally: Tally, comparisons: Mapping[Measure, Comparison], min_requests: int
-) -> Verdict | None:
+    tally: Tally, comparisons: Mapping[Measure, RateComparison], min_requests: int
+) -> GuardVerdict | None:
     """What is still missing to show that there is no harm; None if nothing is."""
     if not (tally.new.requests or tally.old.requests):
         reason = _(
             "No request has been counted in this step. The guard counts web requests that read the "
             "setting, but not tasks or commands."
         )
-        return Verdict(GuardOutcome.WAITS, reason, VISITORS)
+        return GuardVerdict(GuardOutcome.WAITS, reason, VISITORS)
     new, old = visitors(tally.new), visitors(tally.old)
     if min(new, old) < MIN_VISITORS:
         reason = _(
@@ -258,18 +262,18 @@ def _missing_evidence(
         )
         if any(bucket.lowest_mark >= MARKS for bucket in tally.new.buckets):
             reason += " " + _("A client without cookies, such as a health check, counts once.")
-        return Verdict(GuardOutcome.WAITS, _fill_in(reason, new, old, MIN_VISITORS), VISITORS)
+        return GuardVerdict(GuardOutcome.WAITS, _fill_in(reason, new, old, MIN_VISITORS), VISITORS)
     new, old = tally.new.requests, tally.old.requests
     if min(new, old) < min_requests:
         reason = _(
             "Too few requests: %(new)s with the new value and %(old)s with the old one. Each value "
             "needs at least %(needed)s."
         )
-        return Verdict(GuardOutcome.WAITS, _fill_in(reason, new, old, min_requests), VISITORS)
+        return GuardVerdict(GuardOutcome.WAITS, _fill_in(reason, new, old, min_requests), VISITORS)
     for measure, rates in comparisons.items():
         if not measure.is_shown_harmless(rates, min_requests):
             reason = _("More requests are needed to show that the new value does no harm.")
-            return Verdict(
+            return GuardVerdict(
                 GuardOutcome.WAITS, f"{reason} {_rates_in_words(measure, rates)}", measure.key
             )
     return None
@@ -279,14 +283,14 @@ def _fill_in(sentence: str, new: int, old: int, needed: int) -> str:
     return sentence % {"new": _number(new), "old": _number(old), "needed": _number(needed)}
 
 
-def compared(tally: Tally) -> dict[Measure, Comparison]:
+def compared(tally: Tally) -> dict[Measure, RateComparison]:
     """The new and the old value's rate for each measure."""
     return {
         measure: compare(tally, measure.counter, is_amount=measure.is_time) for measure in MEASURES
     }
 
 
-def figures(tally: Tally, verdict: Verdict) -> tuple[Figure, ...]:
+def figures(tally: Tally, verdict: GuardVerdict) -> tuple[Figure, ...]:
     """All measurements, for display; empty if there are no counts."""
     if not (tally.new.rows or tally.old.rows):
         return ()
@@ -314,12 +318,12 @@ def counts_in_words(tally: Tally) -> str:
     ) % {name: _number(number) for name, number in numbers.items()}
 
 
-def _rates_in_words(measure: Measure, rates: Comparison) -> str:
+def _rates_in_words(measure: Measure, rates: RateComparison) -> str:
     sentence = _("%(what)s: %(new)s with the new value, %(old)s with the old one.")
     return sentence % _facts(measure, rates)
 
 
-def _facts(measure: Measure, rates: Comparison) -> dict[str, str]:
+def _facts(measure: Measure, rates: RateComparison) -> dict[str, str]:
     new, old = (measure.in_words(rate.value) if rate.size else "-" for rate in rates)
     return {"what": str(measure.label), "new": new, "old": old}
 

@@ -14,7 +14,7 @@ from ..live.rollout import Rollout
 from ..storage.buckets import Tally
 from ..storage.tallies import Point
 from .guard import FAILED, HALF, MIN_VISITORS, Measure, compared
-from .rates import DEVIATIONS, Comparison, Rate, visitors
+from .rates import DEVIATIONS, Rate, RateComparison, visitors
 from .shares import steps_that_need_evidence
 
 MIN_RATE_SECONDS: Final = 3600
@@ -129,13 +129,13 @@ def _needed_growth(tally: Tally, min_requests: int) -> tuple[float, bool]:
     return growth, needs_visitors
 
 
-def _growth_for(measure: Measure, rates: Comparison, min_requests: int) -> float:
+def _growth_for(measure: Measure, rates: RateComparison, min_requests: int) -> float:
     """The factor by which the sizes must grow at these rates; above MAX_GROWTH if none suffices."""
     growth = 1.0
     while growth <= MAX_GROWTH:
         new = Rate(rates.new.value, rates.new.size * growth)
         old = Rate(rates.old.value, rates.old.size * growth)
-        if measure.is_shown_harmless(Comparison(new, old), min_requests):
+        if measure.is_shown_harmless(RateComparison(new, old), min_requests):
             break
         growth *= 1.05
     return growth

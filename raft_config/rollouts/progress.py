@@ -33,9 +33,9 @@ from ..schema.formatting import written_text
 from ..schema.strict_json import parse_cases
 from ..state_machine import Origin, Plan, Record, StrEnum
 from ..storage.buckets import Tally
-from ..storage.tallies import CURRENT_SECONDS, Progress, Tallies
+from ..storage.tallies import CURRENT_SECONDS, RolloutCheck, Tallies
 from . import guard
-from .guard import GuardOutcome, Verdict
+from .guard import GuardOutcome, GuardVerdict
 from .needs import Estimate, estimate
 from .shares import can_defer, watched_share
 from .step_timer import timer_start
@@ -105,10 +105,10 @@ class RolloutStatus:
     """When the step's timer started: at the step itself, or after a pause or a switch-off."""
     changes: tuple[Record, ...]
     """The roll-out's records in the history, oldest first."""
-    progress: Progress
+    progress: RolloutCheck
     has_expired: bool = False
     """Whether it has ended because its `expires_at` has passed."""
-    verdict: Verdict = field(init=False)
+    verdict: GuardVerdict = field(init=False)
     """The guard's judgement of this step's counts."""
     _estimate: Estimate = field(init=False, repr=False)
 
@@ -125,20 +125,20 @@ class RolloutStatus:
         object.__setattr__(self, "verdict", verdict)
         object.__setattr__(self, "_estimate", forecast)
 
-    def _judge(self) -> Verdict:
+    def _judge(self) -> GuardVerdict:
         progress = self.progress
         if progress.verdict:
-            return Verdict(
+            return GuardVerdict(
                 GuardOutcome.FAILS, translate_generated(progress.verdict), guard.FAILED.key
             )
         if self.share is None:
-            return Verdict(GuardOutcome.UNWATCHED)
+            return GuardVerdict(GuardOutcome.UNWATCHED)
         _type, _value, cases = parse_cases(self.text)
         defers = can_defer(self.rollout, cases)
         verdict = guard.judge(self.tally, self.rollout, gap=self._gap, can_defer=defers)
         hold = progress.hold
         if hold and hold.step == self.rollout.step and verdict.outcome not in _HARMFUL_OUTCOMES:
-            return Verdict(GuardOutcome.HELD, translate_generated(hold.reason), hold.key)
+            return GuardVerdict(GuardOutcome.HELD, translate_generated(hold.reason), hold.key)
         return verdict
 
     @property

@@ -46,7 +46,7 @@ class Rate(NamedTuple):
         return (count + square / 2 + sign * DEVIATIONS * math.sqrt(count + square / 4)) / self.size
 
 
-class Comparison(NamedTuple):
+class RateComparison(NamedTuple):
     """The same rate, measured with the new value and with the old one."""
 
     new: Rate
@@ -90,23 +90,23 @@ class _Unit(NamedTuple):
     """A weight that gives visitors with different chances the same proportions in both groups."""
 
 
-def compare(tally: Tally, counter: Counter, *, is_amount: bool = False) -> Comparison:
+def compare(tally: Tally, counter: Counter, *, is_amount: bool = False) -> RateComparison:
     """The new and the old rate. An amount, such as time, is assumed to vary by its mean or more."""
     new_units = _units(tally.new, counter)
     old_units = _units(tally.old, counter)
     both = new_units + old_units
     if not both:
-        return Comparison(Rate(), Rate())
+        return RateComparison(Rate(), Rate())
     # Estimate the noise from both groups together: one group may have too few buckets for that.
     mean = sum(unit.weight * unit.rate for unit in both) / sum(unit.weight for unit in both)
     squares = sum((unit.weight * (unit.rate - mean)) ** 2 for unit in both)
     noise = squares / sum(unit.weight**2 for unit in both) / mean if mean else 0.0
     if not (is_amount and mean):
-        return Comparison(_rate(new_units, noise, 1.0), _rate(old_units, noise, 1.0))
+        return RateComparison(_rate(new_units, noise, 1.0), _rate(old_units, noise, 1.0))
     # The variance of an amount grows with the square of its mean, not with the mean.
     new = _rate(new_units, noise, mean)
     old = _rate(old_units, noise, mean)
-    return Comparison(
+    return RateComparison(
         new=Rate(new.value, new.size / max(new.value / mean, 1)),
         old=Rate(old.value, old.size / max(old.value / mean, 1)),
     )

@@ -26,7 +26,7 @@ def _config() -> Any:
     return import_module("raft_config").config
 
 
-class Attribute:
+class SettingDescriptor:
     """A descriptor for one setting of a class. Reading the attribute returns the value."""
 
     @staticmethod
@@ -44,7 +44,7 @@ class Attribute:
 
 def bind(read: Read) -> None:
     """Set the function that reads every attribute: `read(name)`."""
-    Attribute.read = staticmethod(read)  # type: ignore[method-assign, assignment]
+    SettingDescriptor.read = staticmethod(read)  # type: ignore[method-assign, assignment]
 
 
 class SettingsType(type):
@@ -76,13 +76,13 @@ class SettingsType(type):
     def __call__(cls) -> NoReturn:
         raise TypeError(f"{cls.__name__} has no instances: read {cls.__name__}.NAME.")
 
-    def _attribute_for_mock(cls, name: str) -> Attribute | None:
+    def _attribute_for_mock(cls, name: str) -> SettingDescriptor | None:
         """Return the setting with this name, or None if there is none.
 
         Raises AttributeError if there is one and the caller is not `mock.patch`.
         """
         attribute = next((vars(base)[name] for base in cls.__mro__ if name in vars(base)), None)
-        if not isinstance(attribute, Attribute):
+        if not isinstance(attribute, SettingDescriptor):
             return None
         from ..compat import is_called_by_mock  # noqa: PLC0415 - not with settings.py
 
@@ -109,7 +109,7 @@ class Settings(ValueReader, metaclass=SettingsType):
                         f"{cls.__name__}.clean checks the settings; choose another name."
                     )
                 grouped = value.in_group(cls.__name__ if group is None else group)
-                type.__setattr__(cls, name, Attribute(f"{name_prefix}{name}", grouped))
+                type.__setattr__(cls, name, SettingDescriptor(f"{name_prefix}{name}", grouped))
         check = vars(cls).get("clean")
         if isinstance(check, FunctionType):  # written without @classmethod
             type.__setattr__(cls, "clean", classmethod(check))
@@ -124,12 +124,12 @@ class Settings(ValueReader, metaclass=SettingsType):
         """
 
 
-def attributes(owner: type[Settings]) -> dict[str, Attribute]:
+def attributes(owner: type[Settings]) -> dict[str, SettingDescriptor]:
     """Return the settings that the class itself declares, keyed by attribute name."""
     return {
         name: attribute
         for name, attribute in vars(owner).items()
-        if isinstance(attribute, Attribute)
+        if isinstance(attribute, SettingDescriptor)
     }
 
 

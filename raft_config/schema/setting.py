@@ -50,7 +50,7 @@ class Translation(Protocol):
     def __mod__(self, other: Any, /) -> str: ...
 
 
-class Options(TypedDict, total=False):
+class DeclarationOptions(TypedDict, total=False):
     """The other options of every `Setting`, for type checkers."""
 
     group: str
@@ -115,7 +115,7 @@ class Setting(Cleaner[T]):
             help_text: Text = "",
             *,
             type: FieldFactory,
-            **more: Unpack[Options],
+            **more: Unpack[DeclarationOptions],
         ) -> None: ...
         @overload
         def __init__(
@@ -124,7 +124,7 @@ class Setting(Cleaner[T]):
             help_text: Text = "",
             *,
             type: builtins.type[U],
-            **more: Unpack[Options],
+            **more: Unpack[DeclarationOptions],
         ) -> None: ...
         @overload
         def __init__(
@@ -133,7 +133,7 @@ class Setting(Cleaner[T]):
             help_text: Text = "",
             *,
             type: TextKind,
-            **more: Unpack[Options],
+            **more: Unpack[DeclarationOptions],
         ) -> None: ...
         @overload
         def __init__(
@@ -142,7 +142,7 @@ class Setting(Cleaner[T]):
             help_text: Text = "",
             *,
             type: Literal["image", "file"],
-            **more: Unpack[Options],
+            **more: Unpack[DeclarationOptions],
         ) -> None: ...
         @overload
         def __init__(
@@ -151,7 +151,7 @@ class Setting(Cleaner[T]):
             help_text: Text = "",
             *,
             type: TextListKind,
-            **more: Unpack[Options],
+            **more: Unpack[DeclarationOptions],
         ) -> None: ...
         @overload
         def __init__(
@@ -160,7 +160,7 @@ class Setting(Cleaner[T]):
             help_text: Text = "",
             *,
             type: str | UnionType,
-            **more: Unpack[Options],
+            **more: Unpack[DeclarationOptions],
         ) -> None: ...
         @overload
         def __init__(
@@ -169,7 +169,7 @@ class Setting(Cleaner[T]):
             help_text: Text = "",
             *,
             type: Literal["json", "JSON"],
-            **more: Unpack[Options],
+            **more: Unpack[DeclarationOptions],
         ) -> None: ...
         @overload
         def __init__(
@@ -178,7 +178,7 @@ class Setting(Cleaner[T]):
             help_text: Text = "",
             *,
             type: UnionType,
-            **more: Unpack[Options],
+            **more: Unpack[DeclarationOptions],
         ) -> None: ...
         @overload
         def __init__(
@@ -186,7 +186,7 @@ class Setting(Cleaner[T]):
             default: Translation,
             help_text: Text = "",
             type: str | None = None,
-            **more: Unpack[Options],
+            **more: Unpack[DeclarationOptions],
         ) -> None: ...
         @overload
         def __init__(
@@ -195,7 +195,7 @@ class Setting(Cleaner[T]):
             help_text: Text = "",
             *,
             type: builtins.type[list[U]],
-            **more: Unpack[Options],
+            **more: Unpack[DeclarationOptions],
         ) -> None: ...
         @overload
         def __init__(
@@ -203,7 +203,7 @@ class Setting(Cleaner[T]):
             default: tuple[U, ...],
             help_text: Text = "",
             type: builtins.type[list[Any]] | str | None = None,
-            **more: Unpack[Options],
+            **more: Unpack[DeclarationOptions],
         ) -> None: ...
         @overload
         def __init__(
@@ -212,7 +212,7 @@ class Setting(Cleaner[T]):
             help_text: Text = "",
             *,
             type: FieldFactory,
-            **more: Unpack[Options],
+            **more: Unpack[DeclarationOptions],
         ) -> None: ...
         @overload
         def __init__(
@@ -221,7 +221,7 @@ class Setting(Cleaner[T]):
             help_text: Text = "",
             *,
             type: builtins.type[T],
-            **more: Unpack[Options],
+            **more: Unpack[DeclarationOptions],
         ) -> None: ...
         @overload
         def __init__(
@@ -229,7 +229,7 @@ class Setting(Cleaner[T]):
             default: T,
             help_text: Text = "",
             type: str | None = None,
-            **more: Unpack[Options],
+            **more: Unpack[DeclarationOptions],
         ) -> None: ...
         def __init__(self, *_: Any, **__: Any) -> None: ...
 

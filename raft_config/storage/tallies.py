@@ -3,7 +3,7 @@
 The rows are not replicated, and their commits are not flushed. A roll-out has two:
 
     ID/counts   the node's tally, to which all its processes add
-    ID/guard    the `Progress`, written by the process whose turn it is to judge
+    ID/guard    the `RolloutCheck`, written by the process whose turn it is to judge
 
 The previous release uses a single row, ID. Its processes may still run during an upgrade.
 """
@@ -59,7 +59,7 @@ class Hold:
 
 
 @dataclass(frozen=True, slots=True)
-class Progress:
+class RolloutCheck:
     """What a node found when it last checked a roll-out."""
 
     total: Tally = field(default_factory=Tally)
@@ -154,7 +154,7 @@ class Tallies:
         return False
 
     @_reading
-    def progress(self, rollout: str) -> Progress:
+    def progress(self, rollout: str) -> RolloutCheck:
         """Return the stored progress, falling back to the row of the previous release."""
         rows = self._both(rollout, GUARD).exclude(progress="{}")
         texts = dict(rows.values_list("rollout", "progress"))
@@ -163,7 +163,7 @@ class Tallies:
         return replace(_decode_progress(texts.get(rollout, "{}")), others=(), missing=())
 
     @_writing
-    def note(self, rollout: str, progress: Progress) -> None:
+    def note(self, rollout: str, progress: RolloutCheck) -> None:
         with relaxed_transaction(self.alias):
             self._row(rollout + GUARD).update(progress=dump_json(progress))
 
@@ -200,5 +200,5 @@ def _decode_tally(text: str) -> Tally:
     return _DECODER.decode(_OwnTally, json.loads(text)).tally
 
 
-def _decode_progress(text: str) -> Progress:
-    return _DECODER.decode(Progress, json.loads(text))
+def _decode_progress(text: str) -> RolloutCheck:
+    return _DECODER.decode(RolloutCheck, json.loads(text))

@@ -94,7 +94,7 @@ class OperationRequest:
 
 
 @dataclass(frozen=True, slots=True)
-class Position:
+class RequiredIndex:
     """The index that the caller has to apply."""
 
     index: int

@@ -16,13 +16,13 @@ from django.utils.module_loading import autodiscover_modules
 from raft_config import config
 from raft_config.exceptions import ConfigurationError
 from raft_config.schema import Setting, Settings, bind, declared, groups, problems
-from raft_config.schema.declarative import Attribute, registry
+from raft_config.schema.declarative import SettingDescriptor, registry
 
 
 @pytest.fixture(autouse=True)
 def _restored():
     """Forget the classes of the test, and the function that reads them."""
-    classes, read = registry.classes, Attribute.read
+    classes, read = registry.classes, SettingDescriptor.read
     with override_settings(RAFT_CONFIG={}):
         yield
     registry.classes = classes

@@ -18,7 +18,7 @@ from raft_config.storage import counts_file
 from raft_config.storage.buckets import Tally
 from raft_config.storage.durability import node_transaction
 from raft_config.storage.queries import execute, vendor_of
-from raft_config.storage.tallies import COUNTS, GUARD, Progress, Tallies
+from raft_config.storage.tallies import COUNTS, GUARD, RolloutCheck, Tallies
 from raft_config.storage.vendors import sqlite
 
 from ..support.servers import KIND
@@ -161,11 +161,11 @@ def test_counts_move_to_a_file_of_their_own_and_the_database_is_not_written(path
     assert tallies.claim("id" + COUNTS, now, 3)
     tallies.add(tally := Tally("a", "id", 0), now)
     assert (tallies.progress("id").verdict, tallies.current(now)) == ("why", (tally,))
-    tallies.note("id", Progress(problem="how"))
+    tallies.note("id", RolloutCheck(problem="how"))
     with counts_file.database_of_counts("default", for_writing=True):  # a slower process
         counts_file._copy_table("default", Path(f"{path}-counts"))
     connection.settings_dict["OPTIONS"] = {"transaction_mode": "IMMEDIATE"}
-    assert tallies.progress("id") == Progress(problem="how")
+    assert tallies.progress("id") == RolloutCheck(problem="how")
     tallies.forget(now + 1)
     assert (tallies.current(now), path.read_bytes()) == ((), before)
 

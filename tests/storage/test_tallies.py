@@ -16,7 +16,7 @@ from raft_config.storage.tallies import (
     NEWER_RELEASE,
     Hold,
     Point,
-    Progress,
+    RolloutCheck,
     Tallies,
 )
 
@@ -99,13 +99,15 @@ def test_node_that_has_stopped_looking_sends_no_tally(tallies):
 
 def test_progress_is_kept_until_it_is_forgotten(tallies):
     counts, point = tally(bucket(1)), Point(NOW, 0, 0.5, None)
-    progress = Progress(counts, (counts,), ("b",), (point,), "why", "how", Hold(0, "slow", "time"))
+    progress = RolloutCheck(
+        counts, (counts,), ("b",), (point,), "why", "how", Hold(0, "slow", "time")
+    )
     tallies.claim("id" + GUARD, NOW, 3)
     tallies.note("id", progress)
     tallies.forget(NOW)
     assert tallies.progress("id") == progress
     tallies.forget(NOW + 1)
-    assert tallies.progress("id") == Progress()
+    assert tallies.progress("id") == RolloutCheck()
 
 
 def test_sums_chart_and_verdict_of_the_release_before_are_kept(tallies):
@@ -113,7 +115,7 @@ def test_sums_chart_and_verdict_of_the_release_before_are_kept(tallies):
     RolloutCounts.objects.create(rollout="id", looked_at=NOW, own=own, progress=progress)
     sums = Tally("a", "id", 0, Group(7, 2), Group(9, 0))
     point = Point(NOW, 0, 0.5, None)
-    assert tallies.progress("id") == Progress(sums, points=(point,), verdict="why")
+    assert tallies.progress("id") == RolloutCheck(sums, points=(point,), verdict="why")
     tallies.add(tally(bucket(1)), NOW)
     assert tallies.own("id") == sums + tally(bucket(1))
 

@@ -36,7 +36,7 @@ from raft_config.exceptions import (
 from raft_config.storage.buckets import BUCKETS, MARKS, Group, Tally
 from raft_config.transport import client as client_module
 from raft_config.transport import errors, wire
-from raft_config.transport.calls import Position, read_reply
+from raft_config.transport.calls import RequiredIndex, read_reply
 from raft_config.transport.client import HttpTransport
 from raft_config.transport.wire import MAX_REPLY_BYTES
 
@@ -102,7 +102,7 @@ def test_facts_arrive_with_the_counts_of_many_roll_outs(transport):
 def test_a_call_returns_what_was_answered(transport):
     with serving(signed(200, {"index": 9, "of a later release": True})) as server:
         found = transport.call("b", server.url, "read_index", {}, PATIENCE)
-    assert read_reply(Position, "b", found) == Position(9)
+    assert read_reply(RequiredIndex, "b", found) == RequiredIndex(9)
     assert server.requests[0].path == "/raft/rpc/read_index/"
 
 

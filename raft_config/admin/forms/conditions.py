@@ -32,7 +32,7 @@ NEW_ROWS: Final = 2
 
 
 @dataclass(frozen=True, slots=True)
-class Rule:
+class RuleRow:
     """One row of the form: a condition, and the value for the visitors who match it."""
 
     number: str
@@ -148,13 +148,13 @@ class ConditionsForm(SettingsForm):
         return not self.has_rules and super()._would_lose_rules(name)
 
     @property
-    def rules(self) -> list[Rule]:
+    def rules(self) -> list[RuleRow]:
         own_cases = self.rollout_rules.own if self.rollout_rules else ()
         rules = []
         for number in self.numbers:
             condition = self[IF + number]
             is_own = (condition.initial, self.values[THEN + number]) in own_cases
-            rules.append(Rule(number, condition, self[THEN + number], is_own))
+            rules.append(RuleRow(number, condition, self[THEN + number], is_own))
         return rules
 
     @property
@@ -163,11 +163,11 @@ class ConditionsForm(SettingsForm):
         return any(rule.condition.value() or rule.condition.errors for rule in self.rules)
 
     @property
-    def blank_rule(self) -> Rule:
+    def blank_rule(self) -> RuleRow:
         blank = forms.Form(use_required_attribute=False)
         blank.bound_field_class = self.bound_field_class
         blank.fields = self._row(BLANK, "", self.new_value)
-        return Rule(BLANK, blank[IF + BLANK], blank[THEN + BLANK])
+        return RuleRow(BLANK, blank[IF + BLANK], blank[THEN + BLANK])
 
     def clean(self) -> dict[str, Any]:
         """An untouched input keeps its initial value exactly: parsing its text could change it."""

@@ -49,8 +49,8 @@ from ..changes import (
 from ..csrf import accepts_continuation
 from ..plan_review import PlanReview
 from ..problems import PageError, PageProblem, bad_request, error_page_if_forgotten, not_found
-from ..setting_diffs import step_of
 from ..times import in_words, moment
+from ..value_steps import step_of
 from .filters import DiffForm, HistoryForm
 
 PAGE_SIZE = 50

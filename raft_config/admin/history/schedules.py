@@ -30,9 +30,9 @@ from ..forms.shown import load_shown
 from ..plan_review import PlanReview
 from ..problems import PageError, PageProblem, bad_request, message_of, not_found
 from ..saving import SavingView
-from ..setting_diffs import coming_step
 from ..settings.plan_editor import ScheduledChangeEditor
 from ..times import with_zone
+from ..value_steps import coming_step
 from ..wording import WORDING
 
 PAGE_SIZE = 50

@@ -25,9 +25,9 @@ from ...schema import Conditional, Setting, display, display_text, for_everybody
 from ...schema.conditions.phrases import phrase
 from ...state_machine import ChangeRequest, Value
 from ...writing.forecasting.missing_names import missing_names
-from ..bylines import Author, author_of, author_of_change
+from ..bylines import Byline, author_of, author_of_change
 from ..problems import not_found
-from ..setting_diffs import value_display
+from ..value_steps import value_display
 from .failed_requests import FailedRequest, failed_requests
 
 MAX_CHARACTERS: Final = 2000
@@ -66,7 +66,7 @@ class SettingDetails:
         return permissions.can_edit(self.user, self.setting)
 
     @property
-    def author(self) -> Author | None:
+    def author(self) -> Byline | None:
         return author_of(self.last.note) if self.last else None
 
     @cached_property
@@ -94,7 +94,7 @@ class SettingDetails:
         return status(self.name) if self.state.rollout and not self.setting.secret else None
 
     @cached_property
-    def taken_back(self) -> Author | None:
+    def taken_back(self) -> Byline | None:
         """Who recently took a roll-out back, unless that was dismissed or superseded."""
         if self.last is None or time.time() - self.last.note.changed_at > TAKE_BACK_SECONDS:
             return None

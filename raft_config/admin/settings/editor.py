@@ -59,13 +59,13 @@ from ..problems import (
     with_lost_files_advice,
 )
 from ..saving import ReviewRequirements, SavingView
-from ..setting_diffs import Step, coming_step
+from ..value_steps import ValueStep, coming_step
 from .details import SettingDetails, load_details
 from .row import Row
 
 
 @dataclass(frozen=True, slots=True)
-class Target:
+class EditorScope:
     """What a page edits: one setting, or those of a group that this user may see."""
 
     title: str
@@ -83,8 +83,8 @@ class Conflict:
     """One setting that two people changed."""
 
     details: SettingDetails
-    theirs: Step
-    yours: Step
+    theirs: ValueStep
+    yours: ValueStep
     choice: forms.BoundField
 
 
@@ -94,7 +94,7 @@ class Editor(SavingView):
     form_class: type[SettingsForm] = SettingsForm
     form: SettingsForm
 
-    def __init__(self, page: PageAdmin, request: HttpRequest, target: Target) -> None:
+    def __init__(self, page: PageAdmin, request: HttpRequest, target: EditorScope) -> None:
         super().__init__(page, request)
         self.target = target
         self.stored = stored_values()

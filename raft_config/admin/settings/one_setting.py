@@ -36,7 +36,7 @@ from ..problems import PageProblem
 from ..times import moment
 from ..wording import WORDING
 from .details import named_setting
-from .editor import Editor, Target
+from .editor import Editor, EditorScope
 from .rollout_section import rollout_section
 
 PAST_CHANGES: Final = 5
@@ -57,7 +57,7 @@ class VisitorForm(forms.Form):
     )
 
 
-class Answer(NamedTuple):
+class VisitorValue(NamedTuple):
     """The value that a visitor gets, and why. If `value` is empty, `reason` explains why."""
 
     value: str
@@ -78,7 +78,7 @@ class SettingPage(Editor):
         self.setting = setting
         if not setting.is_secret:
             self.form_class = ConditionsForm
-        super().__init__(page, request, Target(name, {name: setting}, own_page=name))
+        super().__init__(page, request, EditorScope(name, {name: setting}, own_page=name))
 
     @property
     def is_tried(self) -> bool:
@@ -185,7 +185,7 @@ class SettingPage(Editor):
             return description
         return f"{description} {timeline_in_words(history.timeline(self.name), WORDING)}"
 
-    def _answer(self, visitor_form: VisitorForm, unsaved: Any) -> Answer | None:
+    def _answer(self, visitor_form: VisitorForm, unsaved: Any) -> VisitorValue | None:
         """Explain the visitor's value, using the unsaved rules after a POST, else the stored."""
         pairs = visitor_form.cleaned_data["known"].split(",")
         known = [pair.strip() for pair in pairs if pair.strip()]
@@ -198,15 +198,15 @@ class SettingPage(Editor):
             values = with_conditions({self.name: unsaved})[0]
             value = self.setting.clean(values[self.name])
         except (InvalidCommandError, ValidationError) as error:
-            return Answer("", localized_message(error))
+            return VisitorValue("", localized_message(error))
         if not isinstance(value, Conditional):
             value = Conditional(value)
         return self._in_words(explain_conditions(self.name, value, visitor))
 
-    def _in_words(self, explanation: Explanation) -> Answer:
+    def _in_words(self, explanation: Explanation) -> VisitorValue:
         verdicts = [
             (phrase(parse_condition(verdict.condition)), verdict.decides, verdict.reason)
             for verdict in explanation.verdicts
         ]
         value = display(self.setting, explanation.value) if explanation.is_certain else ""
-        return Answer(value, explanation.reason, verdicts, explanation.assumed)
+        return VisitorValue(value, explanation.reason, verdicts, explanation.assumed)

@@ -22,7 +22,7 @@ from ..forms.settings import SettingsForm
 from ..problems import bad_request, not_found
 from .details import MAX_CHARACTERS, load_details
 from .dismissal import dismiss_take_back
-from .editor import Editor, Target
+from .editor import Editor, EditorScope
 from .import_export import export, import_file
 from .one_setting import SettingPage
 from .requests import RequestPage, list_page
@@ -46,7 +46,9 @@ class SettingsPages(PageAdmin):
         """The list, grouped and filtered by the query string. All its inputs are one form."""
         settings = permissions.viewable(request.user)
         if request.POST:
-            return Editor(self, request, Target(_("Settings"), settings, is_list=True)).respond()
+            return Editor(
+                self, request, EditorScope(_("Settings"), settings, is_list=True)
+            ).respond()
         stored = stored_values()
         in_group_order: dict[str, Setting[Any]] = {}
         for names in groups().values():
@@ -108,7 +110,7 @@ class SettingsPages(PageAdmin):
             title = _("Settings")
         else:
             title = _("Settings without a group")
-        target = Target(title, dict(pages), pages)
+        target = EditorScope(title, dict(pages), pages)
         return Editor(self, request, target).respond()
 
     @accepts_continuation

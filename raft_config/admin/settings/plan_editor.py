@@ -34,7 +34,7 @@ from ..forms.why_and_when import Period
 from ..problems import PageProblem, not_stored
 from ..wording import MAX_NAMED, WORDING
 from .details import SettingDetails, load_details
-from .editor import Editor, Target
+from .editor import Editor, EditorScope
 
 SEEN_SCHEDULE_ID: Final = "plan"
 """The hidden field with the id of the scheduled change that the user saw; 0 if it is gone."""
@@ -63,7 +63,7 @@ class ScheduledChangeEditor(Editor):
         """
         settings = {name: setting for name, setting in declared().items() if name in names}
         title = _("Edit the scheduled change: %s") % short_labels(settings)
-        super().__init__(page, request, Target(title, settings))
+        super().__init__(page, request, EditorScope(title, settings))
         self.row = row
         self.current_id = str(row.schedule_id if row else 0)
         self.seen_id = request.POST.get(SEEN_SCHEDULE_ID, str(opened_id))

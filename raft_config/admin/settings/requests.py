@@ -17,7 +17,7 @@ from ...exceptions import OutcomeUnknownError, RaftConfigError
 from ...state_machine import CancelSchedule, ChangeRequest, RequestStatus
 from ...state_machine.requests import DECISIONS
 from ...writing.admitting.authors import is_author
-from ...writing.answering.outcomes import Outcome
+from ...writing.answering.outcomes import WriteOutcome
 from ...writing.building.command_builder import Author
 from ...writing.forecasting.consequences import ConsequenceKind
 from ...writing.forecasting.differences import Difference
@@ -26,8 +26,8 @@ from ..bylines import author_of, sentences_of_request
 from ..changes import request_rows
 from ..problems import PageProblem, not_found
 from ..saving import SavingView
-from ..setting_diffs import coming_step
 from ..times import with_zone
+from ..value_steps import coming_step
 from ..wording import WORDING
 
 LAST_EVENTS: Final = 20
@@ -91,7 +91,7 @@ class RequestPage(SavingView):
                 return response
         return super().handle_error(error)
 
-    def report_saved(self, _outcome: Outcome) -> None:
+    def report_saved(self, _outcome: WriteOutcome) -> None:
         messages.success(self.request, requests.status_in_words(self._find_request()))
 
     def next_url(self, _names: Sequence[str]) -> str:

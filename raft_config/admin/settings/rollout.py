@@ -17,7 +17,7 @@ from ...rollouts import changes
 from ...rollouts.guard import GuardOutcome
 from ...rollouts.progress import status
 from ...schema import display, label_of
-from ...writing.answering.outcomes import Outcome
+from ...writing.answering.outcomes import WriteOutcome
 from ...writing.planning.plan import ChangePlan
 from ...writing.sending.delivery import catch_up
 from ..base import PageAdmin
@@ -114,7 +114,7 @@ class RolloutPage(SavingView):
         typed = [(name, value) for name, value in posted if name not in left_out]
         return [*typed, ("reviewed", "1")]
 
-    def report_saved(self, outcome: Outcome) -> None:
+    def report_saved(self, outcome: WriteOutcome) -> None:
         if self.action:
             messages.success(self.request, f"{label_of(self.name)}: {status(self.name)}")
         else:

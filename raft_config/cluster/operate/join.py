@@ -29,7 +29,7 @@ from ...node.node import Node, get_node
 from ...node.raft import RaftNode
 from ...process.refresher import refresher_of
 from ...storage.rebuild import begin_as_newcomer, may_take_another_id
-from ...transport.calls import Position, read_reply
+from ...transport.calls import RequiredIndex, read_reply
 from ..report.facts import Facts, describe, left_behind_by
 from ..report.finding_types import as_sentence
 from ..report.survey import PeerAnswer, query_facts, query_others
@@ -355,7 +355,7 @@ def ask_to_be_added(node: Node, member_id: str, url: str, seconds: float = 0.0) 
     }
     seconds = seconds or config.write_timeout_seconds
     answer = node.transport.call(member_id, url, "join", payload, seconds)
-    return read_reply(Position, member_id, answer).index
+    return read_reply(RequiredIndex, member_id, answer).index
 
 
 def require_same_id(stored_id: str, node_id: str) -> None:

@@ -12,7 +12,7 @@ from .finding_types import Finding
 
 
 @dataclass(frozen=True, slots=True)
-class Comparison:
+class DigestComparison:
     """The digests of one state machine that several nodes have taken at the same index."""
 
     machine: str
@@ -45,7 +45,7 @@ class Comparison:
 
 def compare_machines(
     generation: str, own: Iterable[StateDigest], others: Iterable[Facts | None]
-) -> list[Comparison]:
+) -> list[DigestComparison]:
     """Return one comparison per comparable state machine, preferring one that differs."""
     digests: list[StateDigest] = []
     for facts in others:
@@ -62,14 +62,14 @@ def compare_machines(
     comparisons = []
     for (machine, index), by_node in by_machine_and_index.items():
         if len(by_node) > 1:
-            comparisons.append(Comparison(machine, index, group_by_digest(by_node)))
+            comparisons.append(DigestComparison(machine, index, group_by_digest(by_node)))
     # The most relevant comparison of each machine comes last, and so replaces the others.
     comparisons.sort(key=_relevance)
     by_machine = {comparison.machine: comparison for comparison in comparisons}
     return list(by_machine.values())
 
 
-def _relevance(comparison: Comparison) -> tuple[bool, int, int]:
+def _relevance(comparison: DigestComparison) -> tuple[bool, int, int]:
     node_count = sum(len(group) for group in comparison.groups)
     return bool(comparison.differing), node_count, comparison.index
 

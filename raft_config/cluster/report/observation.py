@@ -25,7 +25,7 @@ from ...rollouts.progress import RolloutStatus, under_way
 from ...storage.summary import NodeSummary
 from . import status
 from .facts import Facts, has_known_database, own_facts, survivors, with_changes
-from .machine_comparison import Comparison, group_by_digest
+from .machine_comparison import DigestComparison, group_by_digest
 from .status import ClusterStatus, MemberStatus
 from .survey import PAGE_SECONDS, PeerAnswer, begin_survey, collect
 
@@ -357,6 +357,6 @@ def _disagreeing(facts: Mapping[str, Facts]) -> set[str]:
             by_index.setdefault(index, {})[node_id] = values_hash
     differing: set[str] = set()
     for index, hashes in by_index.items():
-        comparison = Comparison(machine="", index=index, groups=group_by_digest(hashes))
+        comparison = DigestComparison(machine="", index=index, groups=group_by_digest(hashes))
         differing.update(comparison.differing)
     return differing

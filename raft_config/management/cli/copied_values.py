@@ -17,7 +17,7 @@ from ...live import config
 from ...live.value_set import Loaded
 from ...schema import Conditional, SchemaError, declared
 from ...state_machine import Origin
-from ...writing.answering.outcomes import Outcome
+from ...writing.answering.outcomes import WriteOutcome
 from ...writing.forecasting.differences import Difference
 from ...writing.planning.plan import ChangePlan
 from .diffs import difference_data, difference_lines, skipped_lines
@@ -62,7 +62,7 @@ def copy_values(
     not_copied = [Difference.of_values(name, present[name], plan.values[name]) for name in kept]
     plan = plan.only(plan.values.keys() - kept)
     is_refused = bool(problems) and not options.partial
-    outcome = Outcome(0) if is_refused else write(options, lambda: plan, Origin.IMPORT)
+    outcome = WriteOutcome(0) if is_refused else write(options, lambda: plan, Origin.IMPORT)
     if outcome.is_retry:
         changes = outcome.differences
     else:

@@ -12,7 +12,7 @@ from ...exceptions import noop
 from ...schema import declared, resolve, stubs
 from ...schema.resolution import ignored_changes
 from ...state_machine import Origin, Rewrite, Scheduled
-from ...writing.answering.outcomes import Outcome, write
+from ...writing.answering.outcomes import WriteOutcome, write
 from ...writing.planning.maintenance import (
     Rewriting,
     StaleNames,
@@ -27,7 +27,7 @@ from .terminal import Exit, Terminal, local_time, one_line
 from .write_options import author_from_options, catch_up, note_options
 
 
-def _rewrite(options: Namespace, command: Rewrite | None) -> Outcome:
+def _rewrite(options: Namespace, command: Rewrite | None) -> WriteOutcome:
     return write(
         lambda: Rewriting(command) if command else None,
         author_from_options(options, Origin.MAINTENANCE),

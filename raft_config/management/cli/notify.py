@@ -116,7 +116,7 @@ def _send_test_message(terminal: Terminal, node: Node, targets: list[Target]) ->
 def _send_or_skip(node: Node, target: Target, options: Namespace) -> list[str]:
     """Send or skip. Return the subject of the message that `--skip-one` has dropped, if any."""
     from ...notify.messages import waiting_messages
-    from ...notify.positions import Position, begin, positions, store
+    from ...notify.positions import DeliveryPosition, begin, positions, store
     from ...notify.sender import send_waiting
 
     begin(node)
@@ -124,11 +124,11 @@ def _send_or_skip(node: Node, target: Target, options: Namespace) -> list[str]:
     if options.send:
         send_waiting(node, target, at_once=True)
     elif position and options.skip:
-        store(target, Position(node.storage.version(), stored_at=position.stored_at))
+        store(target, DeliveryPosition(node.storage.version(), stored_at=position.stored_at))
     elif position:
         first = next(waiting_messages(target, position.index), None)
         if first:
-            store(target, Position(first.index, stored_at=position.stored_at))
+            store(target, DeliveryPosition(first.index, stored_at=position.stored_at))
             return [first.subject]
     return []
 

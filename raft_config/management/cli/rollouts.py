@@ -13,7 +13,7 @@ from ...history.states import current_state
 from ...live.cache import latest
 from ...rollouts import changes
 from ...rollouts.progress import RolloutStatus, status, under_way
-from ...writing.answering.outcomes import Outcome
+from ...writing.answering.outcomes import WriteOutcome
 from ...writing.planning.plan import ChangePlan
 from ...writing.sending.delivery import catch_up
 from .command import Subcommand, one_version, require_setting
@@ -82,7 +82,7 @@ def _rollout(terminal: Terminal, options: Namespace) -> Exit:
             [progress.as_data() for progress in running], lines or [_("No roll-out is under way")]
         )
     require_setting(name)
-    outcome = Outcome(0)
+    outcome = WriteOutcome(0)
     if starts or options.do:
         catch_up(options.timeout)
         if options.dry_run:

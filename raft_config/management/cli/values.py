@@ -28,7 +28,7 @@ from ...live.visitors import Visitor
 from ...schema import MASK, Conditional, Setting, declared, groups
 from ...schema.files import as_data_url
 from ...schema.formatting import json_value
-from ...writing.answering.outcomes import Outcome
+from ...writing.answering.outcomes import WriteOutcome
 from ...writing.planning.plan import ChangePlan, plan_switch
 from .command import Subcommand, one_version, require_setting
 from .diffs import present_line, removed_rule_lines, value_line
@@ -261,7 +261,7 @@ def _set(terminal: Terminal, options: Namespace) -> Exit:
     return terminal.answer({**outcome.as_data(), "values": data}, lines)
 
 
-def _set_summary(outcome: Outcome) -> str:
+def _set_summary(outcome: WriteOutcome) -> str:
     start = local_time(outcome.apply_at) if outcome.apply_at else None
     end = local_time(outcome.expires_at) if outcome.expires_at else None
     facts = {"when": start or end, "end": end, "index": outcome.index}

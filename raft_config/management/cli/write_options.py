@@ -19,7 +19,7 @@ from django.utils.translation import gettext as _
 
 from ...state_machine import Origin
 from ...writing.answering import outcomes
-from ...writing.answering.outcomes import Outcome
+from ...writing.answering.outcomes import WriteOutcome
 from ...writing.building.command_builder import Author
 from ...writing.forecasting.consequences import ConsequenceKind
 from ...writing.forecasting.dry_runs import catch_up_or_warn
@@ -150,7 +150,7 @@ def catch_up(terminal: Terminal, options: Namespace) -> None:
         catch_up_to_plan(options.request_id, options.timeout)
 
 
-def write(options: Namespace, make_plan: PlanMaker, origin: str = Origin.CLI) -> Outcome:
+def write(options: Namespace, make_plan: PlanMaker, origin: str = Origin.CLI) -> WriteOutcome:
     """Write, unless it is a dry run. Raises AwaitingApprovalError, for the command to report."""
     planned = cache(lambda: _with_times(options, make_plan()))
     if not options.dry_run:
@@ -163,7 +163,7 @@ def write(options: Namespace, make_plan: PlanMaker, origin: str = Origin.CLI) ->
             return outcome
     elif not planned().is_empty:
         planned().validate()
-    return Outcome(0, planned().dry_run().consequences)
+    return WriteOutcome(0, planned().dry_run().consequences)
 
 
 def _with_times(options: Namespace, plan: ChangePlan | Cancellation) -> ChangePlan | Cancellation:
@@ -172,7 +172,7 @@ def _with_times(options: Namespace, plan: ChangePlan | Cancellation) -> ChangePl
     return replace(plan, **times)
 
 
-def consequence_lines(outcome: Outcome) -> list[str]:
+def consequence_lines(outcome: WriteOutcome) -> list[str]:
     """Format the consequences as lines, omitting those that the output already shows.
 
     The timeline shows which value returns. If the change was made, the caller has already printed
@@ -234,7 +234,7 @@ def write_plan(
 
 
 def answer_cancellation(
-    terminal: Terminal, outcome: Outcome, schedule_id: int, title: str = ""
+    terminal: Terminal, outcome: WriteOutcome, schedule_id: int, title: str = ""
 ) -> Exit:
     """Print the result of a cancellation. `title` has a %d for the schedule id."""
     line = _("Nothing was changed: this is a dry run")

@@ -1,4 +1,4 @@
-"""`write`, the single path that every write takes, and its `Outcome`, which the interfaces format.
+"""The one way for an interface to write, and the `WriteOutcome` that says what was stored.
 
 Building the plan for a retry may fail, because the first attempt has changed the state that the
 plan is built from. So the request id is looked up first. The outcome is read from the history, so
@@ -72,7 +72,7 @@ Describe = Callable[[Writable | Replay], Effects]
 
 
 @dataclass(frozen=True)
-class Outcome:
+class WriteOutcome:
     """What a write has stored: a change that is applied, a scheduled one, or a request."""
 
     index: int
@@ -169,7 +169,7 @@ def write(
     describe: Describe = lambda plan: plan.effects(),
     *,
     may_wait: bool = True,
-) -> Outcome:
+) -> WriteOutcome:
     """Build the plan and carry it out, unless this is a retry. Raises as `config.set`.
 
     `make_plan` returns None if there is nothing to do, and may raise any error to refuse.
@@ -189,11 +189,11 @@ def write(
     if earlier is not None:
         return _answer_retry(earlier, plan, author)
     if plan is None:
-        return Outcome(0)
+        return WriteOutcome(0)
     return _carry_out(plan, author, describe(plan).consequences)
 
 
-def _carry_out(plan: Writable, author: Author, consequences: Sequence[Consequence]) -> Outcome:
+def _carry_out(plan: Writable, author: Author, consequences: Sequence[Consequence]) -> WriteOutcome:
     """Store the plan, and report only the author's request id to the caller.
 
     A plan may need several entries, such as the parts of a file, each with its own request id. A
@@ -202,9 +202,9 @@ def _carry_out(plan: Writable, author: Author, consequences: Sequence[Consequenc
     try:
         with delivery.recording_writes() as entries:
             answer = plan.make(author)
-        outcome = Outcome(answer.index, consequences)
+        outcome = WriteOutcome(answer.index, consequences)
     except AwaitingApprovalError as waiting:
-        outcome = Outcome(waiting.number, consequences, waiting)
+        outcome = WriteOutcome(waiting.number, consequences, waiting)
     except OutcomeUnknownError as error:
         delivery.record_write(author.id)
         raise OutcomeUnknownError(author.id) from error
@@ -218,7 +218,7 @@ def _carry_out(plan: Writable, author: Author, consequences: Sequence[Consequenc
     return outcome
 
 
-def _answer_retry(earlier: Outcome, plan: Writable | None, author: Author) -> Outcome:
+def _answer_retry(earlier: WriteOutcome, plan: Writable | None, author: Author) -> WriteOutcome:
     if plan is not None:
         _refuse_another_change(plan, earlier, author)
     # Warn, because the caller may have reused the id for a different change that was not detected.
@@ -228,7 +228,7 @@ def _answer_retry(earlier: Outcome, plan: Writable | None, author: Author) -> Ou
     return earlier
 
 
-def _refuse_another_change(plan: Writable, earlier: Outcome, author: Author) -> None:
+def _refuse_another_change(plan: Writable, earlier: WriteOutcome, author: Author) -> None:
     """Raise InvalidCommandError if the request id was used for a different change than `plan`."""
     try:
         if earlier.waiting:
@@ -258,7 +258,7 @@ def _is_another_request(plan: Writable, number: int) -> bool:
 
 def earlier_outcome(
     request_id: object, describe: Describe, *, may_wait: bool = True
-) -> Outcome | None:
+) -> WriteOutcome | None:
     """The outcome of an earlier attempt with this request id, or None.
 
     Raises StaleRequestError if that attempt filed a request for approval that is now closed.
@@ -268,7 +268,7 @@ def earlier_outcome(
     delivery.refuse_within_atomic(get_node())
     if answer := delivery.earlier_answer(request_id):
         delivery.record_write(str(request_id))
-        outcome = Outcome(answer.index, is_retry=True)
+        outcome = WriteOutcome(answer.index, is_retry=True)
         if outcome.changed_since:  # the original consequences may no longer be true
             return outcome
         effects = describe(Replay(outcome.index, outcome.names))
@@ -277,7 +277,7 @@ def earlier_outcome(
     if not may_wait or gate.is_emergency():
         return None
     if number := gate.find_filed_request(str(request_id)):
-        return Outcome(number, waiting=AwaitingApprovalError(number), is_retry=True)
+        return WriteOutcome(number, waiting=AwaitingApprovalError(number), is_retry=True)
     return None
 
 

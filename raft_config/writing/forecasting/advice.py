@@ -50,7 +50,7 @@ _USERS_PER_QUERY: Final = 500
 
 
 @dataclass(frozen=True, slots=True)
-class Attribute:
+class VisitorAttribute:
     """Something that a condition can test about a visitor."""
 
     name: str
@@ -62,13 +62,13 @@ class Attribute:
     """Whether a share of it, such as "10 % of" the attribute, makes sense."""
 
 
-def attributes() -> list[Attribute]:
+def attributes() -> list[VisitorAttribute]:
     """The built-in attributes, then the project's own."""
     built_in = [name for name in LABELS if name != NODE or is_node_built_in()]
     own = (attribute_names() or frozenset(ATTRIBUTES)).difference(built_in)
     available = []
     for name in built_in:
-        attribute = Attribute(
+        attribute = VisitorAttribute(
             name,
             label=str(LABELS[name]),
             operators=operators_of(Family.FLAG) if name in FLAGS else TEXTS,
@@ -77,7 +77,7 @@ def attributes() -> list[Attribute]:
         )
         available.append(attribute)
     for name in sorted(own):
-        attribute = Attribute(name, label=name, operators=tuple(OPERATORS), can_share=True)
+        attribute = VisitorAttribute(name, label=name, operators=tuple(OPERATORS), can_share=True)
         available.append(attribute)
     return available
 

@@ -33,7 +33,7 @@ MAX_QUOTED: Final = 80
 
 
 @dataclass(frozen=True)
-class Step:
+class ValueStep:
     """One setting before and after a change.
 
     `old` and `new` are formatted lazily: a value may be long, and few pages show it in full.
@@ -189,16 +189,16 @@ def value_display(setting: Setting[Any], value: object) -> str:
     return display(setting, value)
 
 
-def step_of(name: str, old: str | None, new: str | None) -> Step:
+def step_of(name: str, old: str | None, new: str | None) -> ValueStep:
     """The step between two encoded values. None stands for the default."""
 
     def shown(text: str | None) -> str:
         return _("default") if text is None else display_text(name, text)
 
-    return Step(name, (old, new), shown, HtmlStyle())
+    return ValueStep(name, (old, new), shown, HtmlStyle())
 
 
-def coming_step(name: str, old: str | None, new: str | None) -> Step:
+def coming_step(name: str, old: str | None, new: str | None) -> ValueStep:
     """Like `step_of`, for a future change: it shows the default's value, and previews images."""
     setting = declared().get(name)
 
@@ -211,4 +211,4 @@ def coming_step(name: str, old: str | None, new: str | None) -> Step:
             return _("default")
         return f"{display(setting, setting.default)} ({_('default')})"
 
-    return Step(name, (old, new), shown, HtmlStyle(value_display))
+    return ValueStep(name, (old, new), shown, HtmlStyle(value_display))
