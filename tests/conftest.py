@@ -30,8 +30,9 @@ REUSED_THREADS = ("MainThread", "raft-answer", "raft-on-commit")
 
 gc.set_threshold(20_000)  # the usual 700 costs a twentieth of the time
 compat.notices_tests = False
-poll_connection.is_under_test = lambda: True  # a kept one would outlive the test's database
-time_limits.is_under_test = lambda: True  # so would that of its threads
+# A connection that the poller or another thread keeps would outlive the test's database.
+poll_connection.connection_belongs_to_test = lambda: True
+time_limits.connection_belongs_to_test = lambda: True
 refresher.WAIT_SECONDS = 60.0  # a loaded machine is no silent database
 
 # A loaded machine is slow, not wrong; a failure prints the blob that replays it.

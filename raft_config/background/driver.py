@@ -26,8 +26,9 @@ from django.db import connections
 from ..cluster.operate.join import join_cluster
 from ..cluster.operate.leadership import resume, resume_after_other_driver, resume_if_missed
 from ..cluster.report.consistency_check import comparison
-from ..compat import has_failed, is_under_test
+from ..compat import has_failed
 from ..conf import ETCD, get_config
+from ..conf.isolation import may_work_in_background
 from ..conf.problem_log import OngoingProblems
 from ..exceptions import CopiedDatabaseError, RolledBackError
 from ..node.node import Node, get_node
@@ -138,7 +139,7 @@ class StandbyDriver:
         """
         config = get_config()
         is_wanted = config.standby_driver and config.engine != ETCD
-        if is_wanted and self._pid != os.getpid() and not is_under_test():
+        if is_wanted and self._pid != os.getpid() and may_work_in_background():
             self._pid = os.getpid()
             self._thread = start_thread("raft-standby", self._run)
 

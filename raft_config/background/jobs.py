@@ -1,6 +1,10 @@
 """Starts the threads for notifications, roll-outs and unused files, in a driver or a web process.
 
 Every web process imports this module, so it imports their code only when there is such work.
+
+None of this runs in a project's tests (see `conf.isolation`). This module alone asks
+`is_under_test` directly: every test of the earlier releases replaces that name here, and those
+tests are run against each new release.
 """
 
 from __future__ import annotations

@@ -19,8 +19,8 @@ from django.core.exceptions import ValidationError
 from django.utils.translation import gettext as _
 
 from ..cluster.report.survey import begin_survey, collect
-from ..compat import is_under_test
 from ..conf import ETCD
+from ..conf.isolation import may_work_in_background
 from ..conf.problem_log import OngoingProblems
 from ..core.encoding import dump_json
 from ..exceptions import (
@@ -76,7 +76,7 @@ class _Failure(NamedTuple):
 def supervise() -> None:
     """Supervise the roll-outs in a loop; return once none is under way."""
     known: dict[str, Rollout] = {}
-    while not is_under_test():
+    while may_work_in_background():
         try:
             node = get_node()
             with own_connections(node.config.database):

@@ -17,8 +17,8 @@ from contextlib import suppress
 from random import SystemRandom
 from typing import Final
 
-from ..compat import is_under_test
 from ..conf import RaftConfig, get_config
+from ..conf.isolation import may_work_in_background
 from ..exceptions import ConfigurationError
 from ..history.watcher import watcher
 from ..process.connections import own_connections
@@ -51,7 +51,7 @@ class TimedWork:
         Before its first request, the process may be a server's main process, which only forks the
         workers. So the work starts after a second, and moves to the children if the process forks.
         """
-        if self._has_served or is_under_test():
+        if self._has_served or not may_work_in_background():
             return
         self._has_served = has_request
         with suppress(ConfigurationError):  # the checks report it

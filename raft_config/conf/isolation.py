@@ -1,7 +1,19 @@
-"""Isolates a project's tests from its real node: its database, files, peers and etcd.
+"""What differs while a project's tests run. Other modules ask the questions that are named here.
 
-Django creates a test database only for the aliases that some test declares. Every other alias still
-points to the developer's real data, and Django blocks queries to it only in its own test classes.
+- **The real node is out of reach.** RAFT_CONFIG loses its peers, etcd, files and notification
+  targets (`is_isolated`, `for_tests`). Without a cluster, the values always count as current.
+- **The real databases are too.** Django creates a test database only for the aliases that some test
+  declares. Every other alias still points to the developer's data, and Django blocks queries to it
+  only in its own test classes (`refuse_real_database`, `may_open_other_databases`).
+- **Nothing works in the background.** No thread drives the node, polls for changes, supervises a
+  roll-out or deletes files (`may_work_in_background`).
+- **Queries use the test's connection,** because no other sees the test's data, and a kept one would
+  outlive its database (`connection_belongs_to_test`).
+- **A slow database is waited for,** so that a test passes on a slow machine too (`waits_longer`).
+- **A test without a database reads the defaults** (`is_query_forbidden_by_test`).
+- **`config.NAME = value` lasts until the end of the test** (`assignments_end_with_test`).
+
+This package's own tests run real nodes, so they switch all this off: see `compat.notices_tests`.
 """
 
 from __future__ import annotations
@@ -11,13 +23,18 @@ from typing import Any, Final
 
 from django.db import connections
 
-from ..compat import is_starting_tests, is_under_test, settings_at_start
+from ..compat import FORBIDDEN_IN_TEST, is_starting_tests, is_under_test, settings_at_start
 from ..exceptions import NoTestDatabaseError
 
 REAL_NODE: Final = frozenset(
     {"PEERS", "JOIN", "LEARNER", "URL", "ENGINE", "ETCD", "VERSION_FILE", "NOTIFY"}
 )
 """The keys of RAFT_CONFIG through which a test could reach real nodes, files or services."""
+
+
+def is_isolated() -> bool:
+    """Whether this process is cut off from the project's real node and its cluster."""
+    return is_under_test()
 
 
 def for_tests(raw: Mapping[str, Any]) -> dict[str, Any]:
@@ -41,3 +58,33 @@ def refuse_real_database(alias: str) -> None:
     """Raise NoTestDatabaseError if a test is about to use the project's real database."""
     if is_real_database(alias):
         raise NoTestDatabaseError(alias)
+
+
+def may_open_other_databases() -> bool:
+    """Whether a database besides the node's may be used: its former one, or the file of counts."""
+    return not is_under_test()
+
+
+def may_work_in_background() -> bool:
+    """Whether threads for timed work may start, and keep running."""
+    return not is_under_test()
+
+
+def connection_belongs_to_test() -> bool:
+    """Whether queries should use the caller's connection, and no other may be kept open."""
+    return is_under_test()
+
+
+def waits_longer() -> bool:
+    """Whether a read waits for a slow query or a busy thread, instead of doing without it."""
+    return is_under_test()
+
+
+def is_query_forbidden_by_test(error: Exception | None) -> bool:
+    """Whether the error says that the running test has no access to the database."""
+    return is_under_test() and isinstance(error, FORBIDDEN_IN_TEST)
+
+
+def assignments_end_with_test() -> bool:
+    """Whether `live.assignments` decides what `config.NAME = value` does."""
+    return is_under_test()

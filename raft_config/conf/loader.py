@@ -15,11 +15,11 @@ from django.conf import ENVIRONMENT_VARIABLE, settings
 from django.core.signals import setting_changed
 from django.dispatch import receiver
 
-from ..compat import is_being_imported, is_starting_test_worker, is_under_test, settings_at_start
+from ..compat import is_being_imported, is_starting_test_worker, settings_at_start
 from ..core.settings import MIN_HEARTBEATS_PER_TIMEOUT
 from ..exceptions import ConfigurationError
 from . import parsers
-from .isolation import for_tests
+from .isolation import for_tests, is_isolated
 from .options import DEFAULT_TIMING, ETCD, KEYS, TIMING_KEYS, RaftConfig, name_of
 
 if TYPE_CHECKING:
@@ -104,7 +104,7 @@ def _raw() -> object:
         )
     raw = getattr(settings, "RAFT_CONFIG", {})
     # A parallel worker runs no `migrate`, which would make it `notice_tests` before its first test.
-    is_for_tests = is_under_test() or is_starting_test_worker()
+    is_for_tests = is_isolated() or is_starting_test_worker()
     if is_for_tests and isinstance(raw, Mapping):
         return for_tests(raw)
     return raw
@@ -112,7 +112,7 @@ def _raw() -> object:
 
 def notice_tests() -> None:
     """Discard the configuration read before the tests began. Django sends no signal for that."""
-    if is_under_test():
+    if is_isolated():
         _announce_tests()
 
 

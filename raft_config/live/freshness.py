@@ -22,8 +22,8 @@ from weakref import WeakKeyDictionary
 
 from django.db import Error as DatabaseFailure
 
-from ..compat import is_under_test
 from ..conf import get_config
+from ..conf.isolation import is_isolated
 from ..core.state import NO_CONTACT, Lag, Leader, NodeState
 from ..core.step_context import allowed_silence, last_contact_time
 from ..exceptions import UnavailableError, noop
@@ -127,7 +127,7 @@ _last: Final[WeakKeyDictionary[Node, tuple[NodeState, Freshness]]] = WeakKeyDict
 
 def freshness_for_tasks() -> Freshness:
     """Like `freshness`, for a caller that acts on a single answer. Raises ConfigurationError."""
-    if is_under_test():
+    if is_isolated():
         return Freshness()  # a project's tests have no cluster, and perhaps no database
     # A load balancer soon asks again, but a task would run on old values. After a reboot, the
     # first answer of a peer may well take longer than a health check waits.

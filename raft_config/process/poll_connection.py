@@ -20,7 +20,8 @@ from collections.abc import Callable
 from random import SystemRandom
 from typing import Any, Final, TypeVar
 
-from ..compat import driver_of, has_failed, is_under_test
+from ..compat import driver_of, has_failed
+from ..conf.isolation import connection_belongs_to_test
 from ..storage.vendors import vendor_class
 from .connections import close, in_place, is_stock, new_connection
 from .forks import fork_gate
@@ -66,7 +67,8 @@ class PollConnection:
     def _open(self) -> None:
         vendor = vendor_class(self._django)(self._django)
         login_seconds = self._log_in()
-        if vendor.is_file or is_under_test():  # a test's database is dropped at its end
+        # A test's database is dropped at its end.
+        if vendor.is_file or connection_belongs_to_test():
             return
         is_direct = not vendor.is_behind_pooler()
         self._is_worth_keeping = is_direct or login_seconds > SLOW_LOGIN_SECONDS

@@ -32,9 +32,8 @@ from typing import Final, TypeVar
 from django.apps import apps
 from django.core.exceptions import AppRegistryNotReady
 
-from ..compat import FORBIDDEN_IN_TEST, is_under_test
 from ..conf import RaftConfig
-from ..conf.isolation import refuse_real_database
+from ..conf.isolation import is_query_forbidden_by_test, refuse_real_database, waits_longer
 from ..exceptions import NoTestDatabaseError
 from ..storage.local.version_file import MOVED, TOKEN, VersionFile, version_file_of
 from ..storage.queries import PollResult
@@ -247,7 +246,7 @@ class Refresher:
 
     def _wait_budget(self) -> WaitBudget:
         """How long a read waits. SQLite gets the long wait: if it is slow, so is the machine."""
-        if self._loader.stored is None or self._loader.is_file or is_under_test():
+        if self._loader.stored is None or self._loader.is_file or waits_longer():
             return WaitBudget(LONG_WAIT_SECONDS, connect_seconds=0.0)
         return WaitBudget(WAIT_SECONDS)
 
@@ -321,7 +320,7 @@ class Refresher:
 
     def _note_result(self, attempt: Attempt, error: Exception | None) -> None:
         attempt.has_counted = True
-        if is_under_test() and isinstance(error, FORBIDDEN_IN_TEST):
+        if is_query_forbidden_by_test(error):
             self._loader.stored = None  # a test without the database has the defaults
             return
         if error is None:

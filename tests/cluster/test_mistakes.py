@@ -67,7 +67,7 @@ def backup(sites, monkeypatch):
     """Its former database is the `default` of all nodes; the result is a backup of that."""
     found = backup_of(sites, "a")
     monkeypatch.setattr(former_database, "FORMER_ALIAS", sites.running["a"].config.database)
-    monkeypatch.setattr(former_database, "is_under_test", lambda: False)
+    monkeypatch.setattr(former_database, "may_open_other_databases", lambda: True)
     sites.replace("a")
     return found
 

@@ -25,7 +25,7 @@ def test_only_a_parallel_worker_has_no_peers_from_its_start(
     monkeypatch.setattr(compat, "walk_stack", lambda _main_frame: [(frame, 1)])
     monkeypatch.setattr(compat, "notices_tests", True)
     monkeypatch.setattr(compat.settings_at_start(), "raft_config", raft_settings)
-    monkeypatch.setattr("raft_config.conf.loader.is_under_test", lambda: False)
+    monkeypatch.setattr("raft_config.conf.loader.is_isolated", lambda: False)
 
     with monkeypatch.context() as loading:
         loading.setattr(apps, "ready", not is_loading)

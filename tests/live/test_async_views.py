@@ -277,7 +277,8 @@ def test_read_does_not_wait_for_a_busy_thread(serve, threads, server, monkeypatc
 
 
 def test_read_in_a_test_waits_for_the_only_thread_that_sees_its_data(serve, threads, monkeypatch):
-    monkeypatch.setattr(hand_over, "is_under_test", lambda: True)
+    monkeypatch.setattr(hand_over, "connection_belongs_to_test", lambda: True)
+    monkeypatch.setattr(hand_over, "waits_longer", lambda: True)
     monkeypatch.setattr(hand_over, "BUSY_SECONDS", 0)
 
     async def view(_request):

@@ -54,7 +54,7 @@ def node(one_of_three, monkeypatch):
     """A follower that answers in threads, as it does outside tests."""
     node = one_of_three
     node.receive(from_peer(node, append(1)))
-    monkeypatch.setattr(time_limits, "is_under_test", lambda: False)
+    monkeypatch.setattr(time_limits, "connection_belongs_to_test", lambda: False)
     monkeypatch.setattr(views, "problems", views.OngoingProblems())
     monkeypatch.setattr(views, "_time_limit_of", lambda _kind: PATIENCE_SECONDS)
     monkeypatch.setattr(health, "QUERY_SECONDS", PATIENCE_SECONDS)

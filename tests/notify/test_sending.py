@@ -230,7 +230,7 @@ def test_target_is_told_if_the_history_has_forgotten_its_messages(hook, monkeypa
 def test_tests_of_a_project_send_only_to_targets_of_their_own(hook, configure, monkeypatch):
     real = {"NOTIFY": [hook.target]}
     monkeypatch.setattr(compat.settings_at_start(), "raft_config", real)
-    monkeypatch.setattr(loader, "is_under_test", lambda: True)
+    monkeypatch.setattr(loader, "is_isolated", lambda: True)
     monkeypatch.setattr(loader, "notice_tests", lambda: None)
     configure(hook.target)
     config.set("LIMIT", 1)

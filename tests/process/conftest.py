@@ -28,7 +28,7 @@ def database(settings, tmp_path, node, monkeypatch):
     store(LIMIT=20)
     found = Database()
     monkeypatch.setattr(SQLite, "is_file", False)
-    monkeypatch.setattr(poll_connection, "is_under_test", lambda: False)
+    monkeypatch.setattr(poll_connection, "connection_belongs_to_test", lambda: False)
     monkeypatch.setattr(module, "POLL_SECONDS", 3600)  # the test says when a second has passed
     for name in ("poll_node", "stored_settings"):
         monkeypatch.setattr(queries, name, found.before(getattr(queries, name)))

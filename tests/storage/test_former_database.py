@@ -14,7 +14,7 @@ pytestmark = pytest.mark.django_db(transaction=True)
 
 @pytest.fixture(autouse=True)
 def _as_outside_tests(monkeypatch):
-    monkeypatch.setattr(former_database, "is_under_test", lambda: False)
+    monkeypatch.setattr(former_database, "may_open_other_databases", lambda: True)
 
 
 def test_changes_and_plans_in_the_former_database_are_found():

@@ -1,4 +1,4 @@
-"""The one way for an interface to write, and the `WriteOutcome` that says what was stored.
+"""`write`, the single path that every write takes, and the `WriteOutcome` that interfaces format.
 
 Building the plan for a retry may fail, because the first attempt has changed the state that the
 plan is built from. So the request id is looked up first. The outcome is read from the history, so
