@@ -18,7 +18,7 @@ from ..live.rollout import MIN_REQUESTS, Rollout, Step, finished, widened
 from ..live.setting_state import SettingState, state_in
 from ..live.tracebacks import hides_secrets
 from ..schema import Conditional, shorten
-from ..schema.cleaning import validation_error
+from ..schema.codec import validation_error
 from ..schema.conditions.conditional import parse_condition
 from ..schema.strict_json import with_fields, with_salt
 from ..schema.text import parse_duration

@@ -14,11 +14,10 @@ Three rules follow from this:
 - **A secret stays hidden.** It is encrypted in the log, masked wherever values are shown, and left
   out of error messages.
 
-Start with `setting`, and its base classes in `declared_type`, `codec` and `cleaning`. To add a type
-of setting, start in `kinds`.
+Start with `setting` and `codec`; to add a type of setting, start in `kinds`.
 
 Every process imports `Setting` with the project's settings, and many never read one. So that import
-loads only those four modules and their helpers; the other modules are loaded when they are first
+loads only `setting`, `codec` and their helpers; the other modules are loaded when they are first
 used. Regular expressions are kept as strings for the same reason: `re` compiles and caches each on
 its first use.
 """

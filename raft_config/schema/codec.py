@@ -1,9 +1,14 @@
-"""Encodes a value for the log, and decodes it. `cleaning` makes such a value from input.
+"""Converts a value between three forms: user input, Python object, and encoded for the log.
 
-    Decimal("1.50")  -- encode -->  {"type":"decimal","value":"1.50"}
-                     <-- decode --
+    people                 Python                log
+      "1.50"   -- parse -->  Decimal("1.50")  -- encode -->  {"type":"decimal","value":"1.50"}
+               <-- write --                   <-- decode --
 
-The log is strict, because every node must decode it identically. An encoded value names the
+**User input** has one parser and one writer per type (see `text`). `clean` also accepts Python
+values, and `clean_json` accepts the JSON that programs send. All of them validate the value, and
+raise ValidationError.
+
+**The log** is strict, because every node must decode it identically. An encoded value names the
 type that it was written as, since another release may declare a different type. `decode` accepts
 the values that `encode` writes, for the declared type or a narrower one (an int as a float).
 Anything else raises SchemaError. The reader then uses the declared default and keeps the encoded
@@ -14,20 +19,33 @@ explains what happens to rules and fields that this release does not know.
 A secret is stored with the type "secret", and contains an ordinary encoded value in encrypted form.
 A setting may become secret later, or stop being secret, so both forms can always be read.
 
-Nothing here unpickles data or imports code.
+Nothing here unpickles data or imports code. Only a project's own choices, form fields and
+validators may query the database, and only when a value is entered. Reads clean their values
+without the database (see `offline`).
+
+`DeclaredType`, `Codec` and `Cleaner` have one job each, and each uses only the classes before it.
+They share a file because every process imports all three, and each module adds to its start-up.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from typing import Any, cast
+import builtins
+import json
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager, suppress
+from enum import Enum, EnumMeta, Flag
+from functools import cached_property
+from types import UnionType
+from typing import TYPE_CHECKING, Any, Generic, cast
 
+from django import forms
 from django.core.exceptions import ValidationError
+from django.utils.functional import Promise
+from django.utils.translation import gettext_lazy as _
 
 from .. import schema  # submodules load on first use, not when settings.py is imported
 from ..exceptions import SchemaError, noop
-from .declared_type import DeclaredType, T
-from .masking import MASK
+from .masking import MASK, without_value
 from .strict_json import (
     ROLLOUT,
     UnreadableValue,
@@ -38,9 +56,177 @@ from .strict_json import (
     plain_value,
     require_json,
     require_known_form,
+    require_known_rule,
     salt_in,
     typed_text,
 )
+
+if TYPE_CHECKING:
+    from typing_extensions import TypeVar
+
+    T = TypeVar("T", default=Any)
+else:  # type variable defaults need Python 3.13
+    from typing import TypeVar
+
+    T = TypeVar("T")
+
+Text = str | Promise
+FieldFactory = type[forms.Field] | Callable[[], forms.Field]
+
+
+class DeclaredType(Generic[T]):
+    """The part of `Setting` that knows the type of its values."""
+
+    default: T
+    help_text: Text
+    type: builtins.type[Any] | FieldFactory | UnionType | str | None
+    validators: Sequence[Callable[[Any], None]]
+    choices: Any
+    secret: bool
+    public: bool
+
+    @cached_property
+    def kind_name(self) -> str:
+        """The key in KINDS. Raises SchemaError if the type is unknown or missing."""
+        if self._item_type is not None:
+            return "choices" if self._declares_choices else "list"
+        if isinstance(self.type, str):
+            return schema.registry.kind_named(self.type, has_choices=self._declares_choices)
+        if schema.form_fields.is_factory(self.type):
+            return schema.form_fields.kind_of_factory(self.type, self.default)
+        if self.enum and not isinstance(self.default, list | tuple):
+            name: str | None = schema.enums.kind_of_enum(self.enum)
+        elif self.type is None:
+            name = schema.registry.kind_of_value(self.default)
+        else:
+            name = schema.registry.kind_of_type(self.type)
+        if name is None:
+            shown = MASK if self.secret else repr(self.default)
+            raise SchemaError(f"has the default {shown}, whose type is not clear: add type=...")
+        return "choices" if name == "list" and self._declares_choices else name
+
+    @cached_property
+    def kind(self) -> schema.Kind:
+        kind = schema.KINDS[self.kind_name]
+        if schema.form_fields.is_factory(self.type):
+            if self._declares_choices:
+                raise SchemaError("has both choices and a form field; put the choices in the field")
+            kind = schema.form_fields.kind_with_field(self.type, self.kind_name)
+        if self.checks_items:
+            kind = self.items.checking(kind)
+        if self.enum:
+            return schema.enums.with_members(kind, self.enum)
+        is_container = self.kind_name in {"list", "dict", "json"} and not self.checks_items
+        if is_container and schema.kinds.has_typed_items(self.default):
+            return schema.kinds.with_typed_items(kind)
+        return kind
+
+    @cached_property
+    def enum(self) -> builtins.type[Enum] | None:
+        """The Enum whose members are the setting's values or list items; None if there is none."""
+        declared_type: Any = self._item_type or schema.registry.without_none(self.type)
+        if isinstance(declared_type, EnumMeta):
+            if schema.registry.is_registered(declared_type):  # the project has a kind for it
+                return None
+            return cast("builtins.type[Enum]", declared_type)
+        items = self.default if isinstance(self.default, list | tuple) else [self.default]
+        classes = {type(item) for item in items if item is not None}
+        # Django's Choices classes have plain values as keys, so with those the type of the default
+        # decides.
+        if not classes and (self.default is None or not hasattr(self.choices, "choices")):
+            classes = {self.choices} if isinstance(self.choices, EnumMeta) else set()
+        if len(classes) != 1:
+            return None
+        value_class: builtins.type[Any] = classes.pop()
+        if not issubclass(value_class, Enum):
+            return None
+        if schema.form_fields.is_factory(self.type):
+            field = schema.form_fields.sample_field(self.type)
+            return value_class if isinstance(field, forms.ChoiceField) else None
+        return value_class if self.type in (None, "choice", "choices") else None
+
+    @cached_property
+    def items(self) -> schema.lists.Items:
+        """The item type of a list setting. Raises SchemaError if that type is not supported."""
+        return schema.lists.declared_items(self._item_type, self.default, self.enum)
+
+    @property
+    def checks_items(self) -> bool:
+        """Whether the type declares its items, as `list[int]` does.
+
+        Other settings can be read without importing `schema.lists`.
+        """
+        return self._item_type is not None and self.items.is_declared
+
+    @cached_property
+    def _item_type(self) -> object:
+        return schema.registry.item_type_of(self.type)
+
+    @property
+    def type_name(self) -> str:
+        """The type's name as shown to programmers: the name of the kind or of the Enum."""
+        if self.enum is None:
+            return f"list[{self.items.kind}]" if self.checks_items else self.kind_name
+        return f"list[{self.enum.__name__}]" if self.kind.stored == "json" else self.enum.__name__
+
+    @property
+    def _declares_choices(self) -> bool:
+        return schema.fields.are_lazy(self.choices) or bool(self.choices)
+
+    @cached_property
+    def offered_choices(self) -> Any:
+        """The choices for the form field, with plain keys.
+
+        None if the setting has no choices, or if a custom form field provides them.
+
+        If the choices are lazy, iterating over them runs the project's code.
+        """
+        if not self._declares_choices:
+            if not self.enum or schema.form_fields.is_factory(self.type):
+                return None
+            # A choice field does not suit an `enum.Flag`, whose members can be combined, or a list,
+            # whose order matters.
+            is_choice = not issubclass(self.enum, Flag) and self.kind.stored != "json"
+            return schema.enums.plain_choices(self.enum) if is_choice else None
+        if self.enum and schema.fields.are_lazy(self.choices):
+            return lambda: schema.enums.plain_choices(self.choices)
+        return schema.enums.plain_choices(self.choices) if self.enum else self.choices
+
+    @cached_property
+    def nullable(self) -> bool:
+        """Whether None is a valid value."""
+        if self.default is None or self.kind_name == "json":
+            return True
+        if schema.form_fields.is_factory(self.type):
+            return schema.form_fields.is_none_when_empty(self.type, self.kind_name)
+        return schema.registry.without_none(self.type) is not self.type
+
+    @cached_property
+    def is_secret(self) -> bool:
+        """Whether values are masked: the setting is `secret`, or its field has a PasswordInput.
+
+        Only a `secret` setting is also encrypted, and so needs a key.
+        """
+        if self.secret or self.public:
+            return self.secret
+        try:
+            builtin = schema.kinds.BUILTIN.values()
+            if self.checks_items or any(self.kind.field is kind.field for kind in builtin):
+                return False
+            with schema.offline.refusing_queries():
+                field = self.kind.field(nullable=False, required=False, help_text="", validators=[])
+        except schema.offline.QueryRefusedError:  # the field's class may still name the widget
+            widget = getattr(self.type, "widget", None)
+            widget_class = widget if isinstance(widget, builtins.type) else type(widget)
+            return issubclass(widget_class, forms.PasswordInput)
+        except SchemaError:  # the system checks report the invalid declaration
+            return False
+        return isinstance(field.widget, forms.PasswordInput)
+
+    @property
+    def is_flag(self) -> bool:
+        """Whether this is a boolean that can be switched off. A secret cannot be."""
+        return self.kind.stored == "bool" and not self.secret
 
 
 class Codec(DeclaredType[T]):
@@ -192,3 +378,275 @@ class Codec(DeclaredType[T]):
             return convert(value)
         except (ArithmeticError, AttributeError, TypeError, ValidationError, ValueError) as error:
             raise SchemaError(noop("is not a valid %(kind)s"), kind=self.kind_name) from error
+
+
+class Cleaner(Codec[T]):
+    """The part of `Setting` that parses and validates input."""
+
+    def write(self, value: Any) -> str:
+        """Format a value as a string that `parse` accepts. A secret is not masked here."""
+        if isinstance(value, schema.Conditional):
+            return value.written(self.write)
+        if isinstance(value, UnreadableValue):
+            return json.dumps(self.to_json(value), ensure_ascii=False)
+        if self.kind.stored == "json":
+            return json.dumps(plain_value(value), ensure_ascii=False, cls=schema.kinds.Encoder)
+        if isinstance(value, schema.files.StoredFile):
+            return value.data_url
+        return schema.text.write(plain_value(value))
+
+    def from_json(self, raw: Any) -> T:
+        """Clean a value from the JSON form that `to_json` returns. Raises ValidationError."""
+        is_integer = isinstance(raw, int) and not isinstance(raw, bool)
+        stored = "int" if is_integer and "int" in self.kind.reads else self.kind.stored
+        self.require_room(raw)
+        with self._masking_errors(raw):
+            try:
+                require_json(raw)
+                value = self.load(stored, raw)
+            except SchemaError as error:
+                raise validation_error(error) from error
+        return self.clean(value)
+
+    def clean_json(self, raw: Any) -> T:
+        """Clean a JSON value that a program sent. Raises ValidationError.
+
+        This accepts the output of `to_json`, the same after a round trip through JavaScript, or a
+        string as a user would type it.
+        """
+        is_duration = self.kind.stored == "timedelta" and not isinstance(raw, str)
+        self.require_room(raw)
+        with self._masking_errors(raw):
+            if self.kind_name == "list" and isinstance(raw, list):
+                if self.checks_items:
+                    return self.clean(raw)
+                raw = self.to_json(self.items.converted(raw))
+            if is_duration:
+                raw = schema.text.duration_in_json(raw)
+            try:
+                return self.from_json(raw)
+            except ValidationError:
+                if is_duration or self.kind.stored == "json":
+                    raise
+                return self.parse(raw) if isinstance(raw, str) else self.clean(raw)
+
+    def clean(self, value: Any) -> T:
+        """Validate a Python value or a string, and return the value as it will be stored.
+
+        Raises ValidationError.
+
+        For a JSON, list or dict setting, a string is the value itself and is not parsed: see
+        `parse`.
+        """
+        return self.clean_with_text(value)[0]
+
+    def clean_with_text(self, value: Any) -> tuple[T, str]:
+        """Like `clean`, but also return the string that `encode_plain` would."""
+        self._refuse_conditions_if_secret(value)  # its error contains no value to mask
+        with self._masking_errors(value):
+            return self._clean(plain_value(value))
+
+    def clean_offline(self, value: Any) -> T:
+        """Like `clean`, but skips lazy choices, and the checks that need the database."""
+        with self._masking_errors(value):
+            return self._clean(plain_value(value), offline=True)[0]
+
+    def parse(self, text: str, *, offline: bool = False) -> T:
+        """Parse and clean user input, such as a command line argument. Raises ValidationError."""
+        with self._masking_errors(text):
+            if self.kind.stored == "json":
+                return self._clean(self._parse_json_input(text), offline=offline)[0]
+            # None is written as an empty string, but people may type the word.
+            is_none = (
+                self.nullable
+                and self.kind.stored != "text"
+                and text.strip().lower() in ("none", "null")
+            )
+            try:
+                return self._clean(None if is_none else text, offline=offline)[0]
+            except ValidationError as error:
+                try:
+                    value = schema.labels.labelled_value(self, text)
+                except KeyError:
+                    raise error from None
+                return self._clean(value, offline=offline)[0]
+
+    def _parse_json_input(self, text: str) -> Any:
+        """Parse JSON input. A simple list may also be written as plain items, as in the admin."""
+        text = schema.list_input.without_empty_word(self, text)
+        if schema.list_input.takes_items(self) and not schema.lists.is_json(text):
+            return schema.list_input.parse_items(self, text)
+        if self.checks_items:
+            field: forms.Field = schema.lists.ListField(self.items, nullable=self.nullable)
+        else:
+            field = schema.fields.JSONField()
+        try:
+            value: Any = field.to_python(text)
+        except ValidationError:
+            if schema.form_fields.reads_own_format(self.type, text):
+                return text
+            raise
+        is_list = self.kind_name == "list" and isinstance(value, list)
+        return self.items.converted(value) if is_list else value
+
+    def formfield(self, **options: Any) -> forms.Field:
+        """A new form field; `encode` accepts its cleaned value.
+
+        A secret's field shows nothing, and counts as unchanged while it is blank.
+        """
+        field = schema.fields.setting_field(self._field(**options), last=[self._validate_storable])
+        if not self.is_secret:
+            return field
+        display_options = {
+            "label": field.label,
+            "help_text": field.help_text,
+            "disabled": field.disabled,
+        }
+        return schema.fields.SecretField(self.parse, widget=field.widget, **display_options)
+
+    def _clean(self, value: Any, *, offline: bool = False) -> tuple[T, str]:
+        if isinstance(value, schema.Conditional):
+            return self._clean_conditional(value)
+        if value is None and self.nullable:
+            return self._round_trip(None)
+        if offline:
+            cleaned = self._clean_without_database(value)
+        else:
+            cleaned = self._clean_with_field(self._constant_field or self._field(), value)
+        try:
+            return self._round_trip(cleaned)
+        except SchemaError as error:
+            raise validation_error(error) from error
+
+    def _clean_with_field(self, field: forms.Field, value: Any) -> Any:
+        if isinstance(field, schema.fields.JSONField):
+            value = field.with_clean_items(value)
+            field.run_validators(value)
+            return value
+        # A project's choice field accepts its own keys, whatever their type, although it may return
+        # them as strings.
+        is_key = isinstance(field, forms.ChoiceField) and self.offered_choices is None
+        is_json_number = isinstance(field, forms.JSONField) and isinstance(value, int | float)
+        field_input = value if is_key or is_json_number else self._require_accepted_type(value)
+        return schema.form_fields.cleaned(field, field_input, self.kind_name)
+
+    def _clean_without_database(self, value: Any) -> Any:
+        if not schema.fields.are_lazy(self.choices):
+            with suppress(schema.offline.QueryRefusedError), schema.offline.refusing_queries():
+                field = self._constant_field or self._field()
+                return self._clean_with_field(schema.form_fields.without_lazy_choices(field), value)
+        if schema.form_fields.is_factory(self.type):
+            value = schema.form_fields.cleaned_if_valid(self.type, value)
+        # Only the type is checked.
+        kind = schema.KINDS["list" if self.kind_name == "choices" else self.kind_name]
+        if self.checks_items:
+            kind = self.items.checking(kind)
+        field = kind.field(nullable=self.nullable, required=False)
+        return self._clean_with_field(schema.fields.setting_field(field), value)
+
+    def _refuse_conditions_if_secret(self, value: object) -> None:
+        if self.secret and isinstance(value, schema.Conditional) and value.cases:
+            raise validation_error(SchemaError(noop("is secret, and so the same for everybody")))
+
+    def _clean_conditional(self, conditional: schema.Conditional) -> tuple[T, str]:
+        value = self._clean(plain_value(conditional.value))[0]
+        if not conditional.cases:
+            return cast("T", schema.Conditional(value)), self._round_trip(value)[1]
+        self._refuse_conditions_if_secret(conditional)
+        try:
+            conditions = schema.distinct_conditions(text for text, _value in conditional.cases)
+            values = [self._clean_rule_value(*case) for case in conditional.cases]
+            cases = list(zip(conditions, values, strict=True))
+            raw_cases = [(text, self.to_stored_json(case_value)) for text, case_value in cases]
+            require_json([raw_cases])
+            text = typed_text(self.kind.stored, self.to_json(value), raw_cases, conditional.salt)
+        except SchemaError as error:
+            raise validation_error(error) from error
+        fields = conditional.unknown_fields
+        cleaned = schema.Conditional(value, cases, salt_in(text), unknown_fields=fields)
+        return cast("T", cleaned), text
+
+    def _clean_rule_value(self, condition: str, value: Any) -> Any:
+        from ..conf.translation import localized_message  # noqa: PLC0415 - not with settings.py
+
+        if not isinstance(value, UnreadableValue):
+            require_known_rule(condition)
+            return self._clean(plain_value(value))[0]
+        # Under another type, every value except None would mean something else.
+        if value.stored_type != self.kind.stored and value.raw is not None:
+            problem = noop(
+                "has the rule “%(condition)s”, whose value %(problem)s. Correct or remove that rule"
+            )
+            reason = localized_message(value.problem)
+            raise SchemaError(problem, condition=schema.shorten(condition, 60), problem=reason)
+        return value
+
+    @cached_property
+    def _constant_field(self) -> forms.Field | None:
+        """A reusable field to clean values; None for a custom field, or if choices may change."""
+        is_builtin = self.kind is schema.kinds.BUILTIN.get(self.kind_name)
+        is_constant = is_builtin and isinstance(self.choices, list | tuple | dict | type)
+        return self._field() if is_constant else None
+
+    def _field(self, **options: Any) -> forms.Field:
+        options = {
+            "help_text": self.help_text,
+            "initial": plain_value(self.default),
+            "required": self._is_required,
+            "validators": [*self.validators],
+            **options,
+        }
+        kind = self.kind
+        if self.offered_choices is not None:
+            field_class: builtins.type[forms.ChoiceField] = schema.fields.ChoiceField
+            if self.kind_name == "choices":
+                field_class = schema.fields.MultipleChoiceField
+            return schema.fields.setting_field(field_class(choices=self.offered_choices, **options))
+        return schema.fields.setting_field(kind.field(nullable=self.nullable, **options))
+
+    @property
+    def _is_required(self) -> bool:
+        """Whether an empty string is invalid for this setting."""
+        choices = self.offered_choices
+        if choices is not None:
+            may_be_blank = self.kind_name == "choices" or "" in schema.fields.choice_keys(choices)
+            return not (self.nullable or may_be_blank)
+        return not (self.nullable or self.kind.may_be_blank or self.default == "")
+
+    def _require_accepted_type(self, value: Any) -> Any:
+        """Reject what a form field would coerce, such as True to 1 or a datetime to a date."""
+        kind = self.kind
+        if isinstance(value, (str, *kind.accepts)) and not isinstance(value, kind.refuses):
+            return value
+        problem = noop("must be of type %(kind)s, not %(type)s")
+        type_name = type(value).__name__
+        raise validation_error(SchemaError(problem, kind=self.kind_name, type=type_name))
+
+    def require_room(self, value: Any) -> None:
+        """Raise ValidationError early for a value that is far too large or too deeply nested."""
+        if self.kind.stored != "file":  # a file's content is stored separately, with its own limit
+            schema.size.require_room(value)
+
+    def _validate_storable(self, value: Any) -> None:
+        try:
+            self.encode_plain(value)
+        except SchemaError as error:
+            raise validation_error(error) from error
+
+    @contextmanager
+    def _masking_errors(self, value: object) -> Iterator[None]:
+        """Keep the value of a secret out of error messages."""
+        try:
+            yield
+        except ValidationError as error:
+            if not self.is_secret:
+                raise
+            raise without_value(error, value) from None
+
+
+def validation_error(problem: SchemaError) -> ValidationError:
+    from ..conf.translation import localized_message  # noqa: PLC0415 - not with settings.py
+
+    return ValidationError(
+        _("The value %(problem)s."), code="invalid", params={"problem": localized_message(problem)}
+    )

@@ -15,7 +15,7 @@ from .strict_json import plain_value
 from .text import write
 
 if TYPE_CHECKING:
-    from .declared_type import DeclaredType
+    from .codec import DeclaredType
 
 
 class Labels:

@@ -13,7 +13,7 @@ from .strict_json import plain_value
 from .text import is_empty_word
 
 if TYPE_CHECKING:
-    from .declared_type import DeclaredType
+    from .codec import DeclaredType
 
 _CHOSEN: Final = Items(CHOICE)
 """Items that are labels or keys. The setting's field validates them, so every comma separates."""

@@ -1,4 +1,4 @@
-"""`Setting`: what a project declares. `cleaning` validates its values; `codec` encodes them."""
+"""`Setting`: what a project declares. `codec` validates and stores its values."""
 
 from __future__ import annotations
 
@@ -17,8 +17,7 @@ from django.utils.timezone import get_default_timezone
 from django.utils.translation import override
 
 from .. import schema  # submodules load on first use, not when settings.py is imported
-from .cleaning import Cleaner
-from .declared_type import FieldFactory, T, Text
+from .codec import Cleaner, FieldFactory, T, Text
 from .masking import MASK
 
 if TYPE_CHECKING:

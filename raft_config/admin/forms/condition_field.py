@@ -16,7 +16,7 @@ from django.utils.safestring import SafeString
 from django.utils.translation import gettext as _
 
 from ...schema import SchemaError
-from ...schema.cleaning import validation_error
+from ...schema.codec import validation_error
 from ...schema.conditions import Clause, Condition, parse_condition
 from ...schema.conditions.operators import ORDERS, TEXTS, pattern_of
 from ...schema.strict_json import StoredCondition, parse_json, reworded
