@@ -29,8 +29,8 @@ from ..schema.conditions.phrases import audience, phrase, short_list
 from ..schema.differences import NEW, OLD, SAME, Part, difference, shortened
 from .comparison import MAX_SHORT, DisplayValue, Side, edited_rules, side_of
 
-MAX_EDITED_LIST: Final = 30
-"""How many characters of an edited list are enough to tell which rule it is in."""
+MAX_EDITED_LIST: Final = 36
+"""How many characters of an edited list are enough to tell which list it is: one UUID."""
 SAME_BEGINNING_CHARACTERS: Final = 10
 """How many characters of their common prefix are shown when two long values are truncated."""
 
@@ -250,17 +250,18 @@ class _Summarizer:
 
     def _describe_edited_rule(self, old: Condition, new: Condition) -> Iterator[_Statement]:
         """Describe what each of a rule's lists gained and lost, and then any other edit."""
-        who = self.style.mark(audience(new, MAX_EDITED_LIST))
         described = list(old.clauses)
         for place, (before, after) in enumerate(zip(old.clauses, new.clauses, strict=True)):
             if _is_list_edit(before, after):
                 described[place] = after
-                for change in self._list_changes(before.operands, after.operands):
-                    yield _Statement(_("for %(who)s: %(change)s"), {"who": who, "change": change})
+                # Name only this clause: another list of the rule may have the opposite effect.
+                who = self.style.mark(audience(Condition((after,)), MAX_EDITED_LIST))
+                change = self._list_change(before.operands, after.operands)
+                yield _Statement(_("for %(who)s: %(change)s"), {"who": who, "change": change})
         if tuple(described) != new.clauses:
             yield self._describe_edit(Condition(tuple(described)), new)
 
-    def _list_changes(self, old: Sequence[str], new: Sequence[str]) -> list[str]:
+    def _list_change(self, old: Sequence[str], new: Sequence[str]) -> str:
         # A name that was listed twice, and is now listed once, has not been removed.
         old_names = list(dict.fromkeys(old))
         new_names = list(dict.fromkeys(new))
@@ -269,7 +270,12 @@ class _Summarizer:
         for template, kind, names in _added_and_removed(old_names, new_names):
             listed = short_list(names, width, max_named=width)
             changes.append(self.style.fill(template, what=self.style.mark(listed, kind)))
-        return changes or [_("nothing added or removed")]
+        if not changes:
+            return _("nothing added or removed")
+        if len(changes) == 1:
+            return changes[0]
+        added, removed = changes
+        return self.style.fill(_("%(first)s and %(second)s"), first=added, second=removed)
 
     def _describe_edit(self, old: Condition, new: Condition) -> _Statement:
         """Describe a rule that has the same value, but a different share or different operands."""

@@ -15,6 +15,8 @@ from ..schema import Conditional, SchemaError, Setting, for_everybody, setting_o
 from ..schema.conditions import Condition
 from ..schema.formatting import written_text
 
+MAX_COMPARED_RULES: Final = 20
+"""How many old rules an edited one is compared with, to keep the time linear."""
 MAX_SHORT: Final = 60
 """Two values up to this many characters are shown in full. Longer ones show only what differs."""
 
@@ -117,12 +119,32 @@ def edited_rules(old: Side, new: Side) -> dict[RuleKey, RuleKey]:
     for rule, value in old.rules.items():
         if rule not in new.rules:
             candidates.setdefault((_structure(rule), value.key), []).append(rule)
+    unmatched = {
+        rule: candidates.get((_structure(rule), value.key), [])
+        for rule, value in new.rules.items()
+        if rule not in old.rules
+    }
     edited = {}
-    for rule, value in new.rules.items():
-        similar = candidates.get((_structure(rule), value.key))
-        if similar and rule not in old.rules:
+    # If one list is edited while another is added or removed, their names tell which is which.
+    for rule, similar in unmatched.items():
+        for earlier in similar[:MAX_COMPARED_RULES]:
+            if _share_operands(earlier, rule):
+                edited[rule] = earlier
+                similar.remove(earlier)
+                break
+    for rule, similar in unmatched.items():
+        if similar and rule not in edited:
             edited[rule] = similar.pop(0)
     return edited
+
+
+def _share_operands(old: RuleKey, new: RuleKey) -> bool:
+    """Whether each comparison of the old rule has kept at least one of its operands."""
+    pairs = zip(old.condition.comparisons, new.condition.comparisons, strict=True)
+    for before, after in pairs:
+        if before.operands and set(before.operands).isdisjoint(after.operands):
+            return False
+    return True
 
 
 def _structure(rule: RuleKey) -> Sequence[tuple[str, str]]:

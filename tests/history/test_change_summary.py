@@ -99,7 +99,7 @@ def last(name):
             "SIZE",
             (20, {f"user is one of {USERS}": 1}),
             (20, {f"user is one of {USERS}, eve": 1}),
-            "For customer0, customer1, … (31 in all): added eve",
+            "For customer0, customer1, customer2, … (31 in all): added eve",
         ),
         (
             "FLAG",
@@ -131,7 +131,7 @@ def test_edit_of_a_rule_with_a_long_list_names_what_was_added_and_removed():
     old = stored("FLAG", (False, {f"user is one of 1, {ids}": True}))
     new = stored("FLAG", (False, {f'user is one of {ids}, "Doe, Jo"': True}))
     assert summarize("FLAG", old, new) == (
-        'For 2, 3, 4, … (499 in all): added "Doe, Jo"; for 2, 3, 4, … (499 in all): removed 1'
+        'For 2, 3, 4, … (499 in all): added "Doe, Jo" and removed 1'
     )
 
 
@@ -160,9 +160,14 @@ def test_edit_of_a_list_has_the_same_words_for_each_attribute_and_length(start, 
         (
             "user is a, b and 5 %",
             "user is a and 9 %",
-            "For “user is a and 9 %”: removed b; share 5 % → 9 % for a",
+            "For a: removed b; share 5 % → 9 % for a",
         ),
         ("user is a, b and 5 %", "user is a, b and 9 %", "Share 5 % → 9 % for a, b"),
+        (
+            "site ends with .shop.example.com and user is not ann",
+            "site ends with .shop.example.com and user is not ann, bob",
+            "For “user is not ann, bob”: added bob",
+        ),
         ("5 % of site", "9 % of site", "Share 5 % of site → 9 % of site"),
         (
             "user is a",
@@ -176,6 +181,13 @@ def test_edit_of_a_list_has_the_same_words_for_each_attribute_and_length(start, 
 )
 def test_edit_of_a_list_claims_only_what_happened(old, new, sentence):
     assert edit_of_rule(old, new, Style(width=42)) == sentence
+
+
+def test_edited_list_is_not_taken_for_one_that_is_added_or_removed_beside_it():
+    two = stored("FLAG", (False, {"user is a, b": True, "user is c, d": True}))
+    one = stored("FLAG", (False, {"user is c, d, e": True}))
+    assert summarize("FLAG", two, one) == "For c, d, e: added e; removed a, b"
+    assert summarize("FLAG", one, two) == "Added a, b: on; for c, d: removed e"
 
 
 def test_edit_of_a_long_list_writes_only_the_items_that_differ(settings):

@@ -353,8 +353,8 @@ SUBSCRIBERS = ", ".join(f"abo{number:04}" for number in range(5000))
         ("user is SUBSCRIBERS", "abo0000, abo0001, abo0002, … (5,000 in all)"),
         ("plan is not SUBSCRIBERS", "“plan is not abo0000, abo0001, abo0002, … (5,000 in all)”"),
         (
-            "plan is SUBSCRIBERS and staff and 5 %",
-            "“plan is abo0000, abo0001, abo0002, … (5,000 in all) and …”",
+            "plan is SUBSCRIBERS and staff and 5 % and superuser",
+            "“plan is abo0000, abo0001, abo0002, … (5,000 in all) and staff and 5 % and …”",
         ),
         (f'plan is "a, {"b" * 60}", c', f'“plan is "a, {"b" * 47}…", … (2 in all)”'),
     ],

@@ -47,6 +47,9 @@ ENTRIES = {
     ),
     "column of amounts": Entry("1,000\n2,500\n", ["1,000", "2,500"], "program", ambiguous="text"),
     "column of sizes": Entry('small\n27"\n', ["small", '27"'], "program"),
+    "column with a stray comma": Entry(
+        "Globex\nCher, \nRoe, Jane\n", ["Globex", "Cher", "Roe, Jane"], "program", ambiguous="text"
+    ),
     "one cell": Entry("ann\r\n", ["ann"]),
     "cell with several lines": Entry('"ann\nbob\ncyd"\r\n', NAMES, EVERY_WAY),
     "cell that begins with a quote": Entry(
@@ -68,6 +71,7 @@ ENTRIES = {
     "comma at the end": Entry("ann, bob, cyd,", NAMES, AS_TEXT),
     "ids": Entry("101,102,103", IDS, "decimal"),
     "two ids": Entry("2001,2002", ["2001", "2002"], "decimal"),
+    "ids of two lengths": Entry("17,2045", ["17", "2045"], "decimal"),
     "ids with letters": Entry("7f3a1,9c2e4", ["7f3a1", "9c2e4"], "decimal"),
     "addresses": Entry("10.0.0.1,10.0.0.2", ["10.0.0.1", "10.0.0.2"], "decimal"),
     "decimal comma": Entry("9,5", ["9", "5"], ambiguous="decimal"),
@@ -84,6 +88,7 @@ ENTRIES = {
     "double quotes": Entry('"ann", "bob", "cyd"', NAMES),
     "German quotes": Entry("„ann“, „bob“, „cyd“", NAMES),
     "a phone's single quotes": Entry("‘ann’, ‘bob’, ‘cyd’", NAMES, AS_TEXT),
+    "Swedish quotes": Entry("”ann”, ”bob”, ”cyd”", NAMES, AS_TEXT),
     "French quotes": Entry("«ann», «bob», «cyd»", NAMES, EVERY_WAY),
     "as the history prints it": Entry(r'ann, "\"Roma\" Pizza"', ["ann", '"Roma" Pizza']),
     # code

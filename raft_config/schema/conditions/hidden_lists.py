@@ -10,13 +10,16 @@ from typing import Final
 
 _NUMBER: Final = r"""(?x)\D*(
         (\d+|\d{1,3}(\.\d{3})+),\d\d?   # 9,5 and 1.234,56; also iPhone14,2
-        | \d\d?,\d+                     # 2,500 and 3,1416
+        | \d\d?(,\d{3})+                # 2,500 and 1,234,567
+        | \d,\d+                        # 3,1416
         | \d{1,3}(,\d{3})*,000          # 100,000
         | \d{1,3}(,\d{3})+\.\d+         # 1,234.56
     )\D*"""
 _ID: Final = r"(?=.*[\d@])[\w.:/@+#-]+"
 """A word with a digit, or a mail address."""
 _WORDS_WITHOUT_SPACES: Final = r"[\w.-]+(,[\w.-]+)+"
+_FULL_NAME: Final = r"[A-Z][a-z][^,]*,[A-Z][^,]*"
+"""Doe,John or Acme,Inc."""
 _QUOTES: Final = "\"'“”„‘’‚«»`"  # noqa: RUF001 - typographic quotes
 _QUOTED_ITEM: Final = rf"(?:^|,)\s*[{_QUOTES}]((?:[^{_QUOTES}]|\b'\b)+)[{_QUOTES}]\s*(?=,|$)"
 
@@ -53,8 +56,9 @@ def _split_cell(cell: str) -> list[str]:
         return [cell.strip('"')]  # a spreadsheet puts quotes around a cell with several lines
     if cell.startswith(",") or cell.endswith(","):
         return cell.split(",")
-    if re.fullmatch(_WORDS_WITHOUT_SPACES, cell) and not re.fullmatch(_NUMBER, cell):
-        return cell.split(",")
+    if re.fullmatch(_WORDS_WITHOUT_SPACES, cell):
+        is_one_value = re.fullmatch(_NUMBER, cell) or re.fullmatch(_FULL_NAME, cell)
+        return [cell] if is_one_value else cell.split(",")
     return [cell]
 
 

@@ -130,6 +130,8 @@ def _as_list(clause: Clause, operand: str) -> Clause | None:
 
 
 def _as_several_values(clause: Clause, operand: str) -> Clause | None:
+    if operand.isalnum():  # fast path for a long list
+        return None
     # A part of a text may well have quotes, or begin with a comma.
     split = split_pasted_list if clause.operator in EQUALITIES else split_cells_and_ids
     if split(operand) in ([], [operand.strip()]):

@@ -20,7 +20,7 @@ from .operators import NAMING
 MAX_AUDIENCE: Final = 50
 """How many characters a list may take in a headline."""
 MAX_NAMED: Final = 3
-"""How many names are enough to recognise a list."""
+"""How many names are enough to recognise a list, and how many clauses for a condition."""
 
 
 def phrase(condition: Condition) -> str:
@@ -42,7 +42,7 @@ def audience(condition: Condition, length: int = MAX_AUDIENCE, max_named: int = 
 
     phrases: list[str] = []
     for clause in condition.clauses:
-        if phrases and len(all_of(phrases)) > length:
+        if len(phrases) >= MAX_NAMED and len(all_of(phrases)) > length:
             phrases.append("…")
             break
         if clause.is_share or not clause.operands:

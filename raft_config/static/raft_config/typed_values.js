@@ -6,9 +6,9 @@
 
 const RaftTypedValues = (() => {
   const IN_QUOTES = [
-    /"(?:\\"|""|[^"])+"/,
-    /["“„][^"“”„]+["“”]/, // from phones and word processors
-    /['‘](?:''|\b['’]\b|[^'‘’])+['’]/, // it may contain an apostrophe, as in 'O'Brien'
+    /"(?:\\"|""|[^"])*"/,
+    /["“”„][^"“”„]+["“”]/, // from phones and word processors
+    /['‘](?:''|\b['’]\b|[^'‘’])*['’]/, // it may contain an apostrophe, as in 'O'Brien'
   ].map((pattern) => pattern.source).join("|");
   // Quotes count only around a whole value. Those in `"Roma" Pizza` are part of the name.
   const QUOTED_VALUE = String.raw`\s*(?<quoted>${IN_QUOTES})\s*(?=,|$)`;
@@ -44,11 +44,15 @@ const RaftTypedValues = (() => {
     return `"${escaped}"`;
   }
 
-  function isPartOfList(cell, previous = "", next = "") {
-    const hasCommaBefore = previous.endsWith(",") || cell.startsWith(",");
-    const hasCommaAfter = cell.endsWith(",") || next.startsWith(",");
+  function isPartOfList(cell) {
+    const hasCommaAtEdge = cell.startsWith(",") || cell.endsWith(",");
     const hasQuotesAround = STARTS_WITH_QUOTED_VALUE.test(cell) && ENDS_WITH_QUOTE.test(cell);
-    return hasCommaBefore || hasCommaAfter || hasQuotesAround;
+    return hasCommaAtEdge || hasQuotesAround;
+  }
+
+  /* Whether each line break has a comma. One stray comma in a column says nothing about other cells. */
+  function isWrappedList(cells) {
+    return cells.every((cell, place) => place === 0 || cells[place - 1].endsWith(",") || cell.startsWith(","));
   }
 
   function cellsIn(pasted) {
@@ -57,10 +61,8 @@ const RaftTypedValues = (() => {
   }
 
   function valuesInCells(cells) {
-    return cells.flatMap((cell, place) => {
-      if (isPartOfList(cell, cells[place - 1], cells[place + 1])) return valuesIn(cell);
-      return [cell];
-    });
+    const isWrapped = isWrappedList(cells);
+    return cells.flatMap((cell) => (isWrapped || isPartOfList(cell) ? valuesIn(cell) : [cell]));
   }
 
   /* A handler for pasting, because a text input would join the lines of a column with spaces.

@@ -27,7 +27,7 @@ from ...live.attribute_checks import attribute_names
 from ...live.attributes import ATTRIBUTES, user_model
 from ...live.visitors import is_node_built_in
 from ...node.node import get_node
-from ...schema import Conditional, SchemaError
+from ...schema import Conditional, SchemaError, shorten
 from ...schema.conditions import Clause
 from ...schema.conditions.conditional import EXACT, FLAGS, NODE
 from ...schema.conditions.localized import LABELS
@@ -46,6 +46,7 @@ from .type_warnings import type_warnings
 MAX_WARNINGS: Final = 20
 MAX_QUOTED_OPERANDS: Final = 20
 """Of a longer list, a warning quotes only the part that it is about."""
+MAX_QUOTED_CHARACTERS: Final = 1000
 _USERS_PER_QUERY: Final = 500
 
 
@@ -170,8 +171,8 @@ def _operand_warnings(clause: Clause, known: Mapping[str, Mapping[str, str]]) ->
                 "least” and “at most”, or a network like 10.0.0.0/8."
             )
             text = _("“%(condition)s” compares with the text “%(text)s”.")
-            advice = _hint(meant) or f" {forms}"
-            yield text % {"condition": excerpt, "text": operand} + advice
+            advice = _hint(_cut(meant)) or f" {forms}"
+            yield text % {"condition": _cut(str(excerpt)), "text": _cut(operand)} + advice
             return
         if is_listed and clause.operator in EQUALITIES:
             text = _("“%(text)s” is not a known %(attribute)s on this node.")
@@ -191,6 +192,11 @@ def _excerpt(clause: Clause, position: int) -> Clause:
     before = ("…",) if position else ()
     after = ("…", operands[-1]) if end + 1 < len(operands) else operands[end:]
     return Clause(clause.attribute, clause.operator, before + operands[position:end] + after)
+
+
+def _cut(text: str) -> str:
+    """Cut a very long text: a single operand may hold a whole pasted row."""
+    return text if len(text) <= MAX_QUOTED_CHARACTERS else shorten(text, MAX_QUOTED_CHARACTERS)
 
 
 def _hint(meant: str) -> str:

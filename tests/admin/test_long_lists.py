@@ -1,0 +1,55 @@
+"""Where a page has no room for a rule's list, it gives the first names and their count."""
+
+import pytest
+
+from raft_config import Conditional, config
+from raft_config.admin.value_steps import coming_step
+from raft_config.history.timeline_text import PLAIN
+from raft_config.live.setting_state import state_in
+from raft_config.state_machine.switching import off_text
+from raft_config.writing.building.command_builder import encoded
+
+from .conftest import LIMIT, LIST, changed
+
+CONDITION = "site is one of " + ", ".join(f"abo{number:03}" for number in range(200))
+SHORT = "“site is one of abo000, abo001, abo002, … (200 in all)”"
+SUMMARY = f"1 for {SHORT}, else 10"
+
+
+def text_with(condition):
+    return encoded({"LIMIT": Conditional(10, {condition: 1})})["LIMIT"]
+
+
+def test_message_after_save_and_history_name_what_was_added_and_removed(editor):
+    config.set("LIMIT", Conditional(10, {CONDITION: 1}))
+    editor.post(LIMIT, changed(editor.form(LIMIT), if__0=CONDITION.replace("abo007", "ben")))
+    page = editor.text(LIST)
+    assert f"Saved: LIMIT: For {SHORT}: added ben and removed abo007." in page
+    assert SUMMARY in page
+    assert "added ben and removed abo007" in editor.text("/admin/raft_config/change/")
+
+
+def test_value_with_a_long_list_is_summarized_instead_of_cut():
+    text = text_with(CONDITION)
+    assert coming_step("LIMIT", text, None).short_old == SUMMARY
+    step = coming_step("LIMIT", None, text)
+    assert step.stays == SUMMARY
+    assert [part.text for part in step.short_new] == [SUMMARY]
+    assert PLAIN.served(state_in("LIMIT", text)) == f"“{SUMMARY}”"
+
+
+def test_value_with_a_long_list_still_says_that_it_is_switched_off():
+    text = text_with(CONDITION)
+    assert "switched off" in coming_step("LIMIT", None, off_text(text, text)).stays
+
+
+@pytest.mark.parametrize(
+    ("condition", "length", "words"),
+    [
+        ("user is a, b, c, d", 35, "If user is a, b, c, d: 1. Else: 10."),
+        ("user is a, b, c, d", 34, "1 for a, b, c, d, else 10"),
+        ("user is a, b, c", 21, "If user is a, b, c: 1…"),
+    ],
+)
+def test_only_a_list_that_does_not_fit_is_summarized(condition, length, words):
+    assert state_in("LIMIT", text_with(condition)).in_few_words(length) == words
