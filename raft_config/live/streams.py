@@ -67,9 +67,14 @@ class StreamGuard:
         if _logged.begins(view_name):
             logger.warning(
                 "Each stream of %s keeps a database connection until it ends, because a setting's "
-                "rule had to look up the visitor. If many can be open at once, call `await "
-                "sync_to_async(close_old_connections)()` before the view returns its response, "
-                "and leave CONN_MAX_AGE at 0.",
+                "rule had to look up the visitor. This matters only if many are open at once, and "
+                "a view that makes queries of its own would keep its connection anyway. To close "
+                "it, leave CONN_MAX_AGE at 0, and call `close_old_connections()` before the view "
+                "returns its response; in an async view, `await "
+                "sync_to_async(close_old_connections)()`. With ATOMIC_REQUESTS, or within any "
+                "other transaction, that call silently discards the view's writes. So decorate "
+                "such a view with `transaction.non_atomic_requests`, and put its writes into a "
+                "`with transaction.atomic():` block that ends before the call.",
                 view_name,
             )
 

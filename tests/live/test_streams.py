@@ -1,11 +1,13 @@
 """A rule that needs the visitor does not make each open stream keep a database connection."""
 
 import asyncio
+import io
 
 import pytest
 from asgiref.sync import ThreadSensitiveContext, async_to_sync, sync_to_async
-from django.contrib.auth.models import User
+from django.contrib.auth.models import Group, User
 from django.db import close_old_connections, connection, connections
+from django.db.backends.signals import connection_created
 from django.http import HttpResponse, StreamingHttpResponse
 from django.test import AsyncClient, Client
 from django.urls import path
@@ -15,6 +17,8 @@ from raft_config.conf.problem_log import OngoingProblems
 from raft_config.flags import flag_required
 from raft_config.live import hand_over, streams
 from raft_config.testing import override_config
+
+from ..project.test_docs import run, snippets
 
 EVENTS = "text/event-stream"
 WARNING = "keeps a database connection"
@@ -59,14 +63,20 @@ async def page(_request):
     return HttpResponse(config.BETA)
 
 
-VIEWS = [ticker, awaiting, flagged, download, closing, querying, page]
+async def two_lookups(_request):
+    return HttpResponse(f"{config.BETA} {config.SITE_NAME}")
+
+
+VIEWS = [ticker, awaiting, flagged, download, closing, querying, page, two_lookups]
 urlpatterns = [path(f"{view.__name__}/", view, name=view.__name__) for view in VIEWS]
 
 
 @pytest.fixture(autouse=True)
 def _site(settings, monkeypatch):
     settings.ROOT_URLCONF = __name__
-    settings.RAFT_CONFIG = {"SETTINGS": {"BETA": Setting(default=False)}}
+    settings.RAFT_CONFIG = {
+        "SETTINGS": {"BETA": Setting(default=False), "SITE_NAME": Setting("Shop")}
+    }
     monkeypatch.delenv("DJANGO_ALLOW_ASYNC_UNSAFE", raising=False)
     monkeypatch.setattr(hand_over, "BUSY_SECONDS", 30)
     monkeypatch.setattr(hand_over, "LOOKUP_SECONDS", 30)
@@ -84,6 +94,8 @@ def logged_in_client():
 async def body_of(response):
     if not response.streaming:
         return response.text
+    if not response.is_async:
+        return response.getvalue().decode()
     return b"".join([part async for part in response.streaming_content]).decode()
 
 
@@ -175,6 +187,62 @@ def test_stream_that_follows_the_advice_is_not_logged(listen, caplog, monkeypatc
     monkeypatch.setitem(connection.settings_dict, "CONN_MAX_AGE", 0)
     assert listen(closing) == ("True", False)
     assert caplog.messages == []
+
+
+def issue_invoice(shop):
+    Group.objects.create(name=shop)
+    return io.BytesIO(shop.encode())
+
+
+@pytest.mark.parametrize(
+    ("left_out", "is_saved", "keeps_connection"),
+    [
+        ("", True, False),
+        ("@transaction.non_atomic_requests", False, False),
+        ("close_old_connections()", True, True),
+    ],
+)
+def test_download_of_the_manual_saves_its_writes_and_closes_its_connection(
+    listen, settings, monkeypatch, left_out, is_saved, keeps_connection
+):
+    ((where, code),) = [pair for pair in snippets("docs/using.md") if "def invoice" in pair[1]]
+    names = {"__name__": "page", "config": config, "issue_invoice": issue_invoice}
+    run(where, code.replace(left_out, ""), names)
+    settings.ROOT_URLCONF = (path("invoice/", names["invoice"]),)
+    monkeypatch.setitem(connection.settings_dict, "CONN_MAX_AGE", 0)
+    monkeypatch.setitem(connection.settings_dict, "ATOMIC_REQUESTS", True)
+
+    with override_config(SITE_NAME=Conditional("Shop", {"staff": "Canteen"})):
+        assert listen(names["invoice"]) == ("Canteen", keeps_connection)
+
+    assert Group.objects.exists() is is_saved
+
+
+def test_warning_names_the_danger_of_its_advice_and_the_remedy(listen, caplog):
+    listen(download)
+    for words in ("ATOMIC_REQUESTS", "discards", "non_atomic_requests", "transaction.atomic()"):
+        assert words in caplog.text
+
+
+def test_event_stream_logs_in_for_each_lookup_unless_it_has_made_a_query(listen):
+    def count_logins(*arguments):
+        logins = []
+
+        def note(connection, **_):
+            logins.append(connection)
+
+        connection_created.connect(note)
+        try:
+            listen(two_lookups, *arguments)
+        finally:
+            connection_created.disconnect(note)
+        return len(logins)
+
+    with override_config(SITE_NAME=Conditional("Shop", {"group is Cooks": "Canteen"})):
+        listen(two_lookups)  # the process loads its values
+        assert count_logins("*/*") == 1
+        assert count_logins(EVENTS) == 2
+        assert count_logins(EVENTS, User.objects.count) == 1
 
 
 def test_page_is_looked_up_on_its_own_connection_and_is_not_logged(listen, caplog):
