@@ -9,6 +9,10 @@ import pytest
 from ..support.project import Project
 
 MEMORY = "constance.backends.memory.MemoryBackend"
+NOTE_ON_UTC = (
+    "BUILT_AT: here your code gets a datetime in UTC, not in the zone in which it was entered. "
+    "Unless it is None, pass it to timezone.localtime() before you use its day or hour."
+)
 
 
 SET = """
@@ -59,7 +63,7 @@ def test_values_that_differ_from_their_default_are_moved_as_one_entry(project):
     assert shown[-1] == "Nothing was copied: this is a dry run"
     assert moved.out.splitlines()[:-1] == shown[:-1]
     assert moved.out.splitlines()[-1].startswith("Copied 8 (index ")
-    assert (again.code, again.out.splitlines()) == (0, ["Nothing to copy"])
+    assert (again.code, again.out.splitlines()) == (0, [NOTE_ON_UTC, "Nothing to copy"])
     found = json.loads(history.out)
     assert len({change["index"] for change in found}) == 1
     assert {change["origin"] for change in found} == {"import"}
@@ -78,6 +82,7 @@ def test_what_was_changed_here_already_is_left_alone_by_default(project):
     )
     assert left.out.splitlines() == [
         "Skipped, because another value is stored here: MAX_ITEMS: 40 -> 30",
+        NOTE_ON_UTC,
         "Nothing was copied",
         "Different here and in constance: MAX_ITEMS. Add --overwrite to copy from constance.",
     ]
@@ -231,3 +236,77 @@ def test_flag_that_becomes_a_string_is_named_and_the_advice_keeps_it_a_flag(tmp_
     assert "is a string here" not in site.run("django", "import_constance")
     read = "from raft_config import config; print([config.SALE, config.CLOSED, config.OPEN])"
     assert site.run("django", "shell", "-v0", "-c", read).strip() == "[0, False, False]"
+
+
+DATETIMES = """
+from datetime import date, datetime
+INSTALLED_APPS += ["constance"]
+CONSTANCE_BACKEND = "constance.backends.database.DatabaseBackend"
+CONSTANCE_ADDITIONAL_FIELDS = {
+    "optional": ["django.forms.DateTimeField", {"required": False}],
+    "split": ["django.forms.SplitDateTimeField", {"required": False}],
+}
+CONSTANCE_CONFIG = {
+    "OPENS": (datetime(2030, 7, 1, 18), ""),
+    "REPAIRS": (None, "", datetime),
+    "CLOSES": (None, "", "optional"),
+    "MOVES": (None, "", "split"),
+    "TOURS": ({"town": [datetime.fromisoformat("2030-07-01T18:00+02:00")]}, ""),
+    "HOLIDAY": (date(2030, 8, 1), ""),
+}
+RAFT_CONFIG = {
+    "SETTINGS": CONSTANCE_CONFIG | {"ONLY_HERE": (None, "", datetime)},
+    "FIELDS": CONSTANCE_ADDITIONAL_FIELDS,
+}
+"""
+WITH_DATETIMES = ["OPENS", "REPAIRS", "CLOSES", "MOVES", "TOURS"]
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("line", "expected"),
+    [
+        ("TIME_ZONE = 'Europe/London'", WITH_DATETIMES),
+        ("TIME_ZONE = 'UTC'", []),
+        ("TIME_ZONE = 'Etc/UTC'", []),
+        ("USE_TZ = False", []),
+    ],
+)
+def test_each_datetime_is_named_if_its_hour_can_differ(tmp_path, line, expected):
+    site = Project(tmp_path)
+    site.configure(DATETIMES + line)
+    site.run("django", "migrate")
+
+    notes = json.loads(site.run("django", "import_constance", "--dry-run", "--json"))["notes"]
+
+    assert [note.partition(":")[0] for note in notes if "in UTC" in note] == expected
+
+
+ENTER_REPAIRS = """
+from datetime import datetime
+from constance import config
+from django.utils import timezone
+config.REPAIRS = timezone.make_aware(datetime(2030, 7, 10, 18))
+"""
+PRINT_HOURS = """
+import constance
+from django.template import Context, Engine
+from django.utils import timezone
+from raft_config import config
+print(constance.config.REPAIRS.hour, timezone.localtime(config.REPAIRS).hour)
+print(Engine().from_string("{{ config.REPAIRS|date:'H' }}").render(Context({"config": config})))
+print(config.REPAIRS.hour, config.OPENS.hour, config.TOURS["town"][0].hour)
+"""
+
+
+@pytest.mark.long
+def test_advice_for_a_datetime_gives_the_hour_that_constance_gave(tmp_path):
+    site = Project(tmp_path)
+    site.configure(DATETIMES + "TIME_ZONE = 'Europe/Zurich'")
+    site.run("django", "migrate")
+    site.run("django", "shell", "-c", ENTER_REPAIRS)
+
+    assert "timezone.localtime()" in site.run("django", "import_constance")
+
+    hours = site.run("django", "shell", "-v0", "-c", PRINT_HOURS).splitlines()
+    assert hours == ["18 18", "18", "16 16 16"]

@@ -13,6 +13,7 @@ from __future__ import annotations
 
 from argparse import ArgumentParser, Namespace
 from collections.abc import Mapping
+from datetime import datetime, timedelta
 from importlib import import_module
 from types import ModuleType
 from typing import Any
@@ -20,6 +21,7 @@ from typing import Any
 from django.core.exceptions import ImproperlyConfigured, ValidationError
 from django.core.files.storage import default_storage
 from django.core.management.base import CommandError
+from django.utils import timezone
 from django.utils.module_loading import import_string
 from django.utils.translation import gettext as _
 
@@ -70,6 +72,7 @@ class Command(TerminalCommand):
             note = _("%(name)s stays a path. To upload files here, declare it as %(declaration)s")
             notes.append(note % {"name": name, "declaration": line})
         notes += _notes_on_former_flags(constance)
+        notes += _notes_on_datetimes(constance, stored)
         return copy_values(terminal, options, stored, app="constance", notes=notes)
 
 
@@ -85,6 +88,35 @@ def _notes_on_former_flags(constance: ModuleType) -> list[str]:
         and setting.default in ("True", "False", "1", "0")
         and isinstance(constance.CONFIG[name][0], int)  # a bool is one too
     ]
+
+
+def _notes_on_datetimes(constance: ModuleType, stored: Mapping[str, Any]) -> list[str]:
+    """Name each setting with a datetime, which constance returns in the zone of its input."""
+    # Without a date, only a zone whose offset never changes has one. So London is not UTC.
+    is_site_in_utc = timezone.get_default_timezone().utcoffset(None) == timedelta(0)
+    uses_time_zones = timezone.is_aware(timezone.now())
+    if is_site_in_utc or not uses_time_zones:
+        return []
+    note = _(
+        "%s: here your code gets a datetime in UTC, not in the zone in which it was entered. "
+        "Unless it is None, pass it to timezone.localtime() before you use its day or hour."
+    )
+    notes = []
+    for name, setting in declared().items():
+        if name not in constance.CONFIG:
+            continue
+        values = [setting.default, stored.get(name)]
+        if setting.kind.stored == "datetime" or _has_datetime(values):
+            notes.append(note % name)
+    return notes
+
+
+def _has_datetime(value: object) -> bool:
+    if isinstance(value, dict):
+        return any(map(_has_datetime, value.values()))
+    if isinstance(value, list | tuple):
+        return any(map(_has_datetime, value))
+    return isinstance(value, datetime)
 
 
 def _uploads(constance: ModuleType) -> dict[str, str]:
