@@ -34,7 +34,7 @@ and a warning for a single node, which has no votes to lose. An id always means 
                     W059 an unreadable value   W064 a later value under a former name
     deployment      W035 a SQLite with the WAL-reset fault
                     W061 a wrong flag name   I062 an unreadable source file
-                    I063 an undeclared setting in a template
+                    I063 an undeclared setting in a template   I065 a flag tag with several names
     celery          W023 a queue that is not this node's own
 
 The online checks, in `database_online`, query the database: with `manage.py check --database

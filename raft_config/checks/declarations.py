@@ -191,8 +191,14 @@ def check_flags_in_code(_config: RaftConfig) -> Iterator[CheckMessage]:
     W061: the page that reads it would fail; or it is a choice, which may always count as on.
     I062: its flags were not checked.
     I063: a template reads it as false or empty.
+    I065: waffle ignores the further words, but here the page fails.
     """
-    from . import project_files, project_names, template_names  # noqa: PLC0415 - rarely needed
+    from . import (  # noqa: PLC0415 - rarely needed
+        flag_tags,
+        project_files,
+        project_names,
+        template_names,
+    )
 
     if schema.problems():
         return
@@ -204,6 +210,14 @@ def check_flags_in_code(_config: RaftConfig) -> Iterator[CheckMessage]:
             yield Warning(problem, obj=use.place, id="raft_config.W061")
         for place, problem in template_names.undeclared_in_template(file):
             yield Info(problem, obj=place, id="raft_config.I063")
+        for line in flag_tags.lines_with_extra_words(file, project_names.OURS):
+            yield Info(
+                "{% flag %} takes only one name, so this template fails.",
+                hint="Remove the words after the first name, which waffle ignores. To require two "
+                "flags, nest two tags.",
+                obj=file.place(line),
+                id="raft_config.I065",
+            )
     for path in files.unreadable:
         text = "This cannot be read, so it was not searched for flags."
         yield Info(text, obj=path, id="raft_config.I062")

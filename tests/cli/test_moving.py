@@ -203,7 +203,65 @@ def test_special_cases_of_the_move_from_waffle(waffle_site):
         public_flag, "ROOT_URLCONF = 'raft_config.api.urls'", "ALLOWED_HOSTS = ['testserver']"
     )
     assert json.loads(site.shell(PRINT_PUBLIC_FLAGS)) == {"settings": {"NEW_CHECKOUT": True}}
-    assert site.commands == []
+    assert len(site.commands) == 1  # the next test runs it
+
+
+MODEL_WITH_SITES = """
+from django.db import models
+from waffle.models import AbstractUserFlag
+
+class Flag(AbstractUserFlag):
+    sites = models.ManyToManyField("sites.Site")
+
+    def is_active(self, request, read_only=False):
+        is_on_site = self.sites.filter(domain=request.get_host()).exists()
+        return is_on_site and super().is_active(request, read_only)
+"""
+
+FLAGS_OF_ONE_SITE = """
+one = Site.objects.create(domain="one.example")
+Site.objects.create(domain="two.example")
+Flag.objects.create(name="sso", staff=True, superusers=False).sites.add(one)
+Flag.objects.create(name="chat", everyone=True).sites.add(one)
+User.objects.create(username="ada", is_staff=True)
+User.objects.create(username="bob")
+"""
+
+PRINT_WHO_HAS_THEM = """
+from itertools import product
+from django.test import RequestFactory
+from %s import flag_is_active
+for flag, host, user in product(["sso", "chat"], ["one", "two"], User.objects.order_by("pk")):
+    request = RequestFactory().get("/", HTTP_HOST=f"{host}.example")
+    request.user = user
+    if flag_is_active(request, flag):
+        print(flag, host, user)
+"""
+
+
+def test_flags_that_the_model_limits_to_a_site_get_their_limit_again(waffle_site):
+    site = waffle_site
+    site.write("shop/models.py", MODEL_WITH_SITES)
+    site.add_settings(
+        "INSTALLED_APPS += ['django.contrib.sites', 'raft_config']",
+        "ALLOWED_HOSTS = ['.example']",
+        "WAFFLE_FLAG_MODEL = 'shop.Flag'",
+        "RAFT_CONFIG = {'SETTINGS': {'SSO': (False, ''), 'CHAT': (False, '')}}",
+    )
+    site.manage("makemigrations", "shop")
+    site.manage("migrate")
+    site.shell(FLAGS_OF_ONE_SITE)
+    in_waffle = site.shell(PRINT_WHO_HAS_THEM % "waffle")
+    assert in_waffle.splitlines() == ["sso one ada", "chat one ada", "chat one bob"]
+
+    printed = site.manage("raft_config", "import_waffle", "--relation", "sites=")
+    assert re.search(r"CHAT: it is now on for everybody, .* limited .*: sites\n", printed)
+    assert "chat two bob" in site.shell(PRINT_WHO_HAS_THEM % "raft_config.flags")
+
+    del site.commands[:-1]
+    site.next_command()
+    site.manage("raft_config", "set", "CHAT", "off", "--when", "site is one.example", "on")
+    assert site.shell(PRINT_WHO_HAS_THEM % "raft_config.flags") == in_waffle
 
 
 # -- from constance

@@ -256,6 +256,10 @@ def test_relation_that_is_left_out_gets_no_note_about_its_empty_rows():
 def test_flag_for_everybody_names_the_fields_that_are_not_copied(site):
     site.Flag.objects.create(name="plan", everyone=True)
     assert notes() == [
+        (
+            "PLAN: it is now on for everybody, but your model's is_active() may have limited it. "
+            "Check these fields in waffle: customers"
+        ),
         "PLAN: these fields are the project's own, and are not copied: customers",
         (
             "Your model Flag overrides is_active() or is_active_for_user(). "
@@ -278,6 +282,21 @@ def test_import_prints_the_command_that_restores_overridden_rules(site, flag, ev
     assert run(*command).code == 0
     site.Flag.objects.update(everyone=None)
     assert run("import_waffle", "--overwrite", *TENANTS).lines[-1] == "Nothing to copy"
+
+
+@pytest.mark.parametrize(("everyone", "state"), [(True, "on"), (False, "off")])
+def test_everyone_is_said_to_override_the_rules_only_with_waffles_own_method(
+    site, monkeypatch, everyone, state
+):
+    site.Flag.objects.create(name="plan", everyone=everyone, staff=True)
+    on_rules, on_method, _on_model = notes(*TENANTS)
+    assert "Everyone" not in on_rules
+    assert on_method.startswith(f"PLAN: it is now {state} for everybody, but")
+
+    monkeypatch.delattr(site.Flag, "is_active")
+
+    (on_rules,) = notes(*TENANTS)
+    assert "“Everyone” overrides them" in on_rules
 
 
 @pytest.mark.slow

@@ -10,6 +10,7 @@ from typing import Final
 
 from django.utils.translation import gettext as _
 
+from ...checks.flag_tags import lines_with_extra_words
 from ...checks.project_files import ProjectFiles, SourceFile, project_folders
 from ...checks.project_names import (
     FLAG_WORDS,
@@ -64,6 +65,7 @@ def review_code(app: str, own_models: Collection[str] = ()) -> CodeReview:
                 review.flags += flags_read_in(file)
                 review.gaps += _unreadable_names(file)
                 findings += _calls_that_differ(file)
+                findings += _tags_that_differ(file)
             else:
                 findings += _uses_of_dir(file)
                 findings += _uses_of_constance_admin(file)
@@ -134,6 +136,15 @@ def _calls_that_differ(file: SourceFile) -> Iterator[tuple[int, str]]:
                 call.lineno,
                 _("in raft_config, write flag= instead of flag_name=, and remove read_only=."),
             )
+
+
+def _tags_that_differ(file: SourceFile) -> Iterator[tuple[int, str]]:
+    text = _(
+        "waffle reads only the first name in this tag. Remove the words after it, or the page "
+        "fails with raft_config."
+    )
+    for line in lines_with_extra_words(file, WAFFLE):
+        yield line, text
 
 
 def _uses_of_dir(file: SourceFile) -> Iterator[tuple[int, str]]:

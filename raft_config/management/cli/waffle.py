@@ -311,10 +311,15 @@ def _natural_order(text: str) -> tuple[int, str]:
     return digits, text
 
 
+def _overrides(model: type, method_name: str) -> bool:
+    """Whether the project has replaced this method of waffle's model."""
+    method = getattr(model, method_name, None)
+    return method is not None and not method.__module__.startswith("waffle.")
+
+
 def _general_notes(values: Mapping[str, Any], kinds: set[type]) -> Iterator[str]:
     for kind in sorted(kinds, key=str):
-        methods = (getattr(kind, key, None) for key in ("is_active", "is_active_for_user"))
-        if any(method and not method.__module__.startswith("waffle.") for method in methods):
+        if _overrides(kind, "is_active") or _overrides(kind, "is_active_for_user"):
             text = _(
                 "Your model %s overrides is_active() or is_active_for_user(). "
                 "Check that the rules match."
@@ -340,6 +345,7 @@ def _notes(name: str, stored: Any, relations: Sequence[Relation]) -> Iterator[st
             yield from _notes_on_rules(stored, relations)
         else:
             yield from _notes_on_overridden_rules(name, stored, relations)
+            yield from _notes_on_own_is_active(stored)
     elif 0 < getattr(stored, "percent", 0) < ALL:
         yield _(
             "waffle decides again at each call; here a visitor keeps the answer, and without a "
@@ -379,11 +385,31 @@ def _notes_on_overridden_rules(
     command = ["manage.py", "raft_config", "set", name, "off"]
     for condition, is_on in rules.items():
         command += ["--when", condition, "on" if is_on else "off"]
-    text = _(
-        "its users and other rules are not copied, because “Everyone” overrides them in waffle. "
-        "To use them again, run: %s"
-    )
+    if _overrides(type(flag), "is_active"):
+        text = _(
+            "its users and other rules are not copied. To give the flag to each visitor who "
+            "matches any one of them, run: %s"
+        )
+    else:
+        text = _(
+            "its users and other rules are not copied, because “Everyone” overrides them in "
+            "waffle. To use them again, run: %s"
+        )
     yield text % shlex.join(command)
+
+
+def _notes_on_own_is_active(flag: Any) -> Iterator[str]:
+    """The project's `is_active()` has the last word in waffle, even while "Everyone" is set."""
+    if not _overrides(type(flag), "is_active"):
+        return
+    if flag.everyone:
+        text = _("it is now on for everybody, but your model's is_active() may have limited it.")
+    else:
+        text = _("it is now off for everybody, but your model's is_active() may have turned it on.")
+    fields = sorted(field.name for field in _own_fields(flag, relations=()))
+    if fields:
+        text += " " + _("Check these fields in waffle: %s") % ", ".join(fields)
+    yield text
 
 
 _KNOWN_FIELDS = frozenset(
