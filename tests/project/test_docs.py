@@ -77,7 +77,7 @@ RUN_BY_THEIR_OWN_TEST = {
     "docs/testing.md": ("integration/test_project_tests.py", 3),
     "docs/three-servers.md": ("installed/test_three_servers.py", 19),
     "docs/webhooks.md": ("notify/test_page.py", 2),
-    "docs/waffle.md": ("cli/test_moving.py", 11),
+    "docs/waffle.md": ("cli/test_moving.py", 12),
 }
 """How many each of them has. If you add one, make sure that it is run."""
 
@@ -230,6 +230,26 @@ def test_snippet_of_the_page_gives_a_health_page() -> None:
     urls.urlpatterns = names["urlpatterns"]
     with override_settings(ROOT_URLCONF=urls):
         assert Client().get("/health/?format=json").status_code == HTTPStatus.OK
+
+
+@pytest.mark.usefixtures("node")
+@pytest.mark.parametrize("check", ["values", "live", "ready"])
+def test_advice_of_the_page_lets_a_load_balancer_reach_the_health_checks(settings, check) -> None:
+    def status() -> int:
+        return Client().get(f"/raft/health/{check}", headers={"Host": "127.0.0.1"}).status_code
+
+    settings.MIDDLEWARE = [
+        "django.middleware.security.SecurityMiddleware",
+        "django.middleware.common.CommonMiddleware",
+    ]
+    settings.SECURE_SSL_REDIRECT = True
+    settings.ALLOWED_HOSTS = ["shop.example"]
+    assert status() == HTTPStatus.BAD_REQUEST
+    settings.ALLOWED_HOSTS = ["shop.example", "127.0.0.1"]
+    assert status() == HTTPStatus.MOVED_PERMANENTLY
+    page = (ROOT / "docs/health.md").read_text()
+    settings.SECURE_REDIRECT_EXEMPT = re.findall(r"`(\S+)` to `SECURE_REDIRECT_EXEMPT`", page)
+    assert status() == HTTPStatus.OK
 
 
 def test_fast_profile_of_the_page_is_the_one_that_was_measured() -> None:
