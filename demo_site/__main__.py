@@ -68,7 +68,7 @@ def run(request: clusters.Request) -> None:
         clusters.save(cluster)
         for node in cluster.nodes:
             node.start_request.unlink(missing_ok=True)
-        Supervisor(cluster, lambda line: print(line, flush=True)).run()
+        Supervisor(cluster).run()
 
 
 @contextmanager

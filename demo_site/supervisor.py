@@ -6,10 +6,11 @@ asks for it, so that a failover can be watched without hurry.
 
 from __future__ import annotations
 
+import os
 import signal
 import sys
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from http import HTTPStatus
 from types import FrameType
 from typing import Any
@@ -28,17 +29,14 @@ CLOCK = slice(len("2026-01-01 "), len("2026-01-01 12:00:00,000"))
 
 FIRST_VALUES = processes.ROOT / "demo_site" / "first_values.json"
 
-Say = Callable[[str], None]
-
 BREAKING_ROLLOUT = "raft_config rollout PRICE_PER_KILO on --step 20% 10m --step 50% 10m"
 
 
 class Supervisor:
-    """One run of the demo; `say` takes each line for the operator."""
+    """One run of the demo."""
 
-    def __init__(self, cluster: Cluster, say: Say) -> None:
+    def __init__(self, cluster: Cluster) -> None:
         self.cluster = cluster
-        self.say = say
         self.children: dict[tuple[str, str], Child] = {}
         self.stopping = False
         self._read_up_to = {node.node_id: _size(node) for node in cluster.nodes}
@@ -70,6 +68,15 @@ class Supervisor:
             self.say(f"Stopping {len(self.children)} processes ...")
             processes.stop(list(self.children.values()))
             self.say(f"All stopped. The data stays in {self.cluster.data_dir}.")
+
+    def say(self, line: str) -> None:
+        """Print a line. If the terminal or the pipe is closed, end the demo instead of raising."""
+        try:
+            print(line, flush=True)  # noqa: T201 - the demo's output
+        except OSError:
+            self.stopping = True
+            # Otherwise Python fails once more, when it flushes the line at its exit.
+            os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
 
     def _stop_soon(self, _number: int, _frame: FrameType | None) -> None:
         self.stopping = True

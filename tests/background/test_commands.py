@@ -169,7 +169,8 @@ def test_shared_tasks_stay_with_the_projects_app_under_raft_node(monkeypatch):
 
 
 @pytest.mark.long
-def test_raft_node_drives_a_node_until_sigterm(tmp_path):
+@pytest.mark.parametrize("is_output_closed", [False, True])
+def test_raft_node_drives_a_node_until_sigterm(tmp_path, is_output_closed):
     """The real thing, in a process of its own: a cluster of one ticks, and ends."""
     environment = {
         **os.environ,
@@ -180,13 +181,19 @@ def test_raft_node_drives_a_node_until_sigterm(tmp_path):
     manage = [sys.executable, "manage.py"]
     subprocess.run([*manage, "migrate", "-v0"], cwd=ROOT, env=environment, check=True)  # noqa: S603
     process = subprocess.Popen(  # noqa: S603 - our own command
-        [*manage, "raft_node"], cwd=ROOT, env=environment, stderr=subprocess.PIPE, text=True
+        [*manage, "raft_node"],
+        cwd=ROOT,
+        env=environment,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
     )
     try:
         deadline = time.monotonic() + 40
         while "became leader" not in _events(tmp_path) and time.monotonic() < deadline:
             time.sleep(0.05)
         assert "became leader" in _events(tmp_path)
+        if is_output_closed:
+            process.stdout.close()
         process.send_signal(signal.SIGTERM)
         assert process.wait(20) == 0
     finally:

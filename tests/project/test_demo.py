@@ -7,6 +7,7 @@ import re
 import runpy
 import signal
 import socket
+import subprocess
 import sys
 from contextlib import suppress
 from pathlib import Path
@@ -22,7 +23,7 @@ from demo_site.cluster import DemoError, Request
 from demo_site.supervisor import start_command
 from raft_config.writing.building.command_builder import encoded
 
-from ..support.demos import Demo, run_demo
+from ..support.demos import ROOT, Demo, demo_environment, run_demo
 
 # -- the environment
 
@@ -179,6 +180,33 @@ def test_ctrl_c_while_the_nodes_are_prepared_starts_none_of_them(demo):
     assert demo.stop() == 0
     assert "Stopping 0 processes" in demo.text()
     assert processes_of(demo.data_dir) == []
+
+
+@pytest.mark.slow
+@pytest.mark.e2e
+@pytest.mark.skipif(not Path("/proc/self/environ").exists(), reason="looks for processes in /proc")
+@pytest.mark.parametrize("output", ["terminal", "pipe"])
+def test_demo_stops_its_nodes_although_its_output_is_closed(tmp_path, output):
+    reading_end, writing_end = os.openpty() if output == "terminal" else os.pipe()
+    process = subprocess.Popen(
+        [sys.executable, "-m", "demo_site"],
+        cwd=ROOT,
+        env=demo_environment(tmp_path, NODES="1", PORT=str(free_ports(1))),
+        stdout=writing_end,
+        stderr=writing_end,
+    )
+    os.close(writing_end)
+    try:
+        with os.fdopen(reading_end) as lines:
+            assert any("Ctrl-C stops everything" in line for line in lines)
+        process.send_signal(signal.SIGHUP if output == "terminal" else signal.SIGINT)
+        code = process.wait(60)
+        assert (processes_of(tmp_path), code) == ([], 0)
+    finally:
+        for pid in processes_of(tmp_path):
+            with suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGKILL)
+        process.wait()
 
 
 @pytest.mark.long

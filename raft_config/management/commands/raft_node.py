@@ -8,10 +8,12 @@ from __future__ import annotations
 
 import os
 import threading
+from contextlib import suppress
 from datetime import timedelta
 from typing import Any
 
 from celery import Celery, current_app
+from celery.apps import worker as celery_worker
 from celery.beat import Scheduler, Service
 
 from ...checks import NODE_TAG
@@ -65,6 +67,20 @@ def make_app() -> Celery:
     return app
 
 
+def _ignore_closed_output() -> None:
+    """Let the worker stop even if its terminal or pipe is closed.
+
+    Celery's signal handlers print first. In Celery 5.5, the worker keeps running if that fails.
+    """
+    say = celery_worker.safe_say
+
+    def say_if_possible(*arguments: Any, **options: Any) -> None:
+        with suppress(OSError):
+            say(*arguments, **options)
+
+    celery_worker.safe_say = say_if_possible
+
+
 class PatientScheduler(Scheduler):
     """Sleeps until the next beat is due.
 
@@ -103,6 +119,7 @@ class Command(TranslatedCommand):
         set_default()
         beat = Service(app, scheduler_cls=PatientScheduler)
         threading.Thread(target=beat.start, name="raft-beat", daemon=True).start()
+        _ignore_closed_output()
         try:
             worker.start()
         finally:
