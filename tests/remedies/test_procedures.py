@@ -16,7 +16,7 @@ from .short_way import DRIVER, FIVE_LINES, SECRET, WEB, Machine, Shop
 pytestmark = REAL_NODES
 
 HEADINGS = re.findall(r"^## (.+)", (ROOT / "docs/operations.md").read_text("utf-8"), re.MULTILINE)
-RESTART, RESTORE, STAGING, MOVE, GROW, SHRINK, REPLACE, ADD, RECOVER = HEADINGS
+RESTART, RESTORE, STAGING, MOVE, GROW, SHRINK, RETURN, REPLACE, ADD, RECOVER = HEADINGS
 """A new section needs a test here."""
 
 
@@ -49,6 +49,26 @@ def test_back_up_and_restore(three: Shop) -> None:
     three.await_pages("abc", value)
     three.change("c")
     assert_they_work(three, "abc")
+
+
+def test_restore_on_a_fresh_cluster(shop: Shop) -> None:
+    a, b, c, *_, former_site = shop
+    shop.change("e")
+    former_site.type(f"raft_backup {a.folder / 'settings.backup'}")
+    for name in "abc":
+        shop.install(name)
+    a.await_status("3 of 3")
+
+    refusal = a.attempt("raft_restore settings.backup --yes").stderr
+    assert "Node a has no settings yet" in refusal
+    assert "Add --replace" in refusal
+
+    _backup, restore = shop.commands(RESTORE)
+    (join,) = re.findall(r"On each other node: manage.py (.+)", a.type(restore))
+    b.type(f"{join} --confirm 'forget b'")
+    c.type(f"{join} --confirm 'forget c'")
+    a.await_status("3 of 3")
+    assert_they_work(shop, "abc")
 
 
 def test_staging(three: Shop) -> None:
@@ -120,6 +140,92 @@ def test_shrink(three: Shop) -> None:
         three.await_pages("a")
         assert a.advice() == []
     three.outages = 0  # the only server was restarted
+
+
+DEPENDENT_MIGRATION = """
+from django.db import migrations
+
+class Migration(migrations.Migration):
+    dependencies = [("raft_config", "0015_node_role_lag")]
+    operations = [migrations.RunSQL("CREATE TABLE orders (id int)")]
+"""
+DROP_OLD_TABLES = """
+from django.db import connection
+for table in connection.introspection.table_names():
+    if table.startswith("raft_config_"):
+        connection.cursor().execute(f"DROP TABLE {table}")
+"""
+
+
+def leave_own_database(shop: Shop) -> str:
+    """Give `a` a database of its own with a new value. Take steps 1 to 3, and return the tables."""
+    settings = shop.machines["a"].folder / "mysite/settings.py"
+    without_five_lines = settings.read_text()
+    a = shop.set_up("a")
+    a.set_variables(NODE_ID="a", URL=a.url, SECRET=SECRET)
+    a.type("migrate --database raft_config")
+    if (a.folder / "grow.backup").exists():
+        a.type("raft_restore grow.backup --yes")
+    shop.change("a")
+
+    migrate, backup, inspect, *_ = shop.commands(RETURN)
+    a.type(migrate)
+    a.type(backup)
+    settings.write_text(without_five_lines)
+    a.set_variables()
+    return a.type(inspect)
+
+
+def assert_it_has_returned(shop: Shop) -> None:
+    a = shop.machines["a"]
+    a.remove_database()
+    a.type("migrate --check")
+    a.start(WEB)
+    assert_they_work(shop, "a", "runs alone")
+
+
+def test_return_to_a_default_database_without_the_tables(shop: Shop) -> None:
+    a = shop.machines["a"]
+    *create_tables, restore = shop.commands(RETURN)[3:-1]
+    a.type("migrate raft_config zero")
+    a.type("startapp orders")
+    (a.folder / "orders/migrations/0001_initial.py").write_text(DEPENDENT_MIGRATION)
+    a.append("settings.py", "INSTALLED_APPS += ['orders']")
+    assert "raft_config_" not in leave_own_database(shop)
+    a.type("migrate")
+    assert "lacks tables" in a.attempt(restore).stderr
+
+    for command in (*create_tables, restore):
+        a.type(command)
+
+    assert_it_has_returned(shop)
+
+
+def test_return_to_a_default_database_with_old_values(shop: Shop) -> None:
+    a = shop.machines["a"]
+    replace = shop.commands(RETURN)[-1]
+    a.type("raft_config set MAX_ITEMS=7")
+    a.type("raft_backup grow.backup")
+    assert "db_table = 'raft_config_" in leave_own_database(shop)
+    assert a.type("raft_config get MAX_ITEMS") == "7\n"
+
+    a.type(f"{replace} --confirm 'replace node'")
+
+    assert_it_has_returned(shop)
+
+
+def test_return_to_a_default_database_whose_tables_have_missed_a_migration(shop: Shop) -> None:
+    a = shop.machines["a"]
+    a.type("raft_config set MAX_ITEMS=7")
+    a.type("raft_backup grow.backup")
+    a.type("migrate raft_config 0014")
+    assert "db_table = 'raft_config_" in leave_own_database(shop)
+
+    a.shell(DROP_OLD_TABLES)
+    for command in shop.commands(RETURN)[3:-1]:
+        a.type(command)
+
+    assert_it_has_returned(shop)
 
 
 def test_replace_a_dead_node(three: Shop) -> None:

@@ -13,10 +13,11 @@ from django.utils.translation import ngettext
 
 from ...cluster.operate.backup import Backup, decode_backup, lacks_changes_left_behind
 from ...cluster.operate.recovery import is_empty, restore_backup
+from ...cluster.report.facts import has_stored_changes
 from ...cluster.report.notify_check import check_notifications
 from ...conf import RaftConfig
 from ...exceptions import noop
-from ...node.node import get_node
+from ...node.node import Node, get_node
 from ...writing.sending.encryption_keys import undecryptable
 from ..cli.command import TerminalCommand
 from ..cli.files import write_last_backup
@@ -71,11 +72,7 @@ class Command(TerminalCommand):
         if is_empty(node):
             confirm(text, yes=options.yes or options.confirm == words)
         elif not options.replace:
-            problem = _(
-                "Node %(node)s already has settings, through index %(index)d. Add --replace to "
-                "replace them: what the node has is backed up first."
-            )
-            raise CommandError(problem % {"node": node.node_id, "index": node.state.last_log_index})
+            raise CommandError(_why_replace_is_needed(node))
         else:
             lost = _("This replaces everything that this node has, after a backup.")
             confirm_by_typing(f"{text}\n{lost}", words, options.confirm)
@@ -92,6 +89,20 @@ class Command(TerminalCommand):
             lines = [_("This site now has the settings of index %d.") % backup.index]
         lines += [finding.sentence for finding in check_notifications(node)]
         return terminal.answer({"index": backup.index, "generation": generation}, lines)
+
+
+def _why_replace_is_needed(node: Node) -> str:
+    if has_stored_changes(node):
+        problem = _(
+            "Node %(node)s already has settings, through index %(index)d. Add --replace to "
+            "replace them: what the node has is backed up first."
+        )
+    else:
+        problem = _(
+            "Node %(node)s has no settings yet, but it has already been started. Add --replace to "
+            "start it afresh from the backup. Any other nodes must then join it."
+        )
+    return problem % {"node": node.node_id, "index": node.state.last_log_index}
 
 
 def _check_keys(terminal: Terminal, backup: Backup, *, force: bool) -> None:
