@@ -44,6 +44,7 @@ from ..state_machine import (
     Plan,
     Record,
     RequestStatus,
+    is_internal,
 )
 from ..storage.rows import iter_records
 from ..writing.forecasting.consequences import Consequence, ConsequenceKind
@@ -284,7 +285,8 @@ def messages(target: Target, after: int, last: int) -> Iterator[Message]:
         after = oldest
     for index in sorted(index for index in {*entries, *plans} if index > after):
         message = _build_message(entries.get(index, []), plans.get(index))
-        wanted = dict(message.changes)
+        # A roll-out with a start or an end schedules an internal record beside its setting.
+        wanted = {name: texts for name, texts in message.changes.items() if not is_internal(name)}
         if target.groups is not None:
             wanted = {
                 name: texts for name, texts in wanted.items() if _group(name) in target.groups

@@ -51,6 +51,16 @@ def summary(hook):
     ]
 
 
+@pytest.mark.parametrize("time", ["apply_at", "expires_at"])
+def test_rollout_with_a_time_and_its_cancellation_name_only_the_setting(hook, time):
+    index = rollouts.start("LIMIT", 30, [("staff", "1h")], **{time: NOON})
+    run("cancel" if time == "apply_at" else "keep", index)
+    send()
+    names = [[change["name"] for change in message["data"]["changes"]] for message in hook.taken]
+    assert names == [["LIMIT"], ["LIMIT"]]
+    assert "raft_config:" not in json.dumps(hook.taken)
+
+
 def test_webhook_says_who_changed_what_and_why(hook):
     with time_machine.travel(NOON, tick=False):
         config.update({"LIMIT": 30, "FEE": 2}, user="ada", comment="Spring sale")

@@ -7,6 +7,7 @@ from functools import partial
 
 import pytest
 from django.contrib.auth.models import User
+from django.urls import reverse
 
 from raft_config import Conditional, approvals, config, flags, history, proposals, rollouts
 from raft_config.conf import get_config
@@ -280,6 +281,7 @@ def test_rollout_that_another_sale_has_ended_was_not_taken_back(wait):
     config.set("FEE", 20, expires_at=at(2))
     wait(2)
     assert state() == ("ended", "Ended by another change.")
+    assert timeline() == "stays 5."
 
 
 def test_cancelled_end_does_not_come_back_with_a_step():
@@ -287,6 +289,27 @@ def test_cancelled_end_does_not_come_back_with_a_step():
     proposals.keep_for_good(end_id())
     finish()
     assert timeline() == "stays 3."
+
+
+def test_keep_for_good_says_that_the_rollout_goes_on_to_everybody(admin_client):
+    goes_on = "not stop the roll-out of FEE. After its last step, everybody gets 3 for good."
+    start()
+    page = admin_client.get(reverse("admin:raft_config_scheduledchange_cancel", args=[end_id()]))
+    assert goes_on in page.text
+    assert "stay for good" not in page.text
+    assert "raft_config:" not in page.text
+
+    assert goes_on in run("keep", end_id()).out
+    finish()
+    assert timeline() == "stays 3."
+
+
+def test_keep_for_good_does_not_mention_a_rollout_that_has_finished():
+    start()
+    finish()
+    kept = run("keep", end_id())
+    assert kept.lines[-1] == "FEE stays 3."
+    assert "roll-out" not in kept.out
 
 
 def test_shorter_sale_interrupts_it(wait):

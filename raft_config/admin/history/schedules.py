@@ -177,6 +177,7 @@ class CancelPage(SavingView):
             title,
             problem,
             is_end=is_end(self.row),
+            keeps_rollout=any(effect.kind is ConsequenceKind.ROLLOUT for effect in consequences),
             due_at=with_zone(self.row.apply_at),
             steps=[coming_step(*difference) for difference in differences],
             consequences=consequences,

@@ -135,6 +135,7 @@ def effects_of_cancelling(
             overlap_warnings = chain(change.not_resumed(schedule_id), change.dropped_end())
             consequences += islice(overlap_warnings, 1)
             consequences += change.ends_hidden_rollout()
+            consequences += change.keeps_rollout(state_in(name, kept_text))
         if cancelled and start:
             consequences += _still_scheduled(cancelled, trial.timeline, wording)
         consequences.append(timeline_consequence(trial.timeline, wording, start))
@@ -164,6 +165,13 @@ def _still_scheduled(cancelled: Span, timeline: Timeline, wording: Wording) -> l
         "at": wording.time(cancelled.start or 0),
     }
     return [Consequence(ConsequenceKind.STILL_SCHEDULED, timeline.name, text)]
+
+
+def _note_on_other_rules(step: SettingState, final: SettingState) -> str:
+    """A sentence to append if some visitors will not get the roll-out's final value."""
+    if any(repr(value) != repr(final.value) for _condition, value in step.cases):
+        return " " + _("Conditions that give other values stay, and come first.")
+    return ""
 
 
 def _period_consequence(command: Command, wording: Wording, *, holds: bool) -> Consequence:
@@ -284,8 +292,7 @@ class _Change:
             )
         else:
             text = _("The roll-out of %(name)s: %(steps)s. Then everybody gets %(value)s.")
-        if any(repr(value) != repr(final.value) for _condition, value in self.after.cases):
-            text += " " + _("Conditions that give other values stay, and come first.")
+        text += _note_on_other_rules(self.after, final)
         remaining_steps = rollout.steps[rollout.step :]
         listed = (
             f"{phrase(parse_condition(step.condition))} ({step.duration})"
@@ -444,6 +451,18 @@ class _Change:
         returns = any(span.state.rollout for span in self.trial.timeline.changes)
         if would_return and not (returns or self.before.rollout):
             yield self._ends_rollout()
+
+    def keeps_rollout(self, kept: SettingState) -> Iterator[Consequence]:
+        """Report that a roll-out whose end is cancelled does not stay at its present step."""
+        if not kept.rollout:
+            return
+        final = state_in(self.name, kept.rollout.value)
+        text = _(
+            "This does not stop the roll-out of %(name)s. After its last step, everybody gets "
+            "%(value)s for good."
+        )
+        text += _note_on_other_rules(kept, final)
+        yield self._consequence(ConsequenceKind.ROLLOUT, text, value=self.wording.quoted(final))
 
     def cut_short(self) -> Iterator[Consequence]:
         """Warn if the change shortens the requested period of a value, including its own value."""
