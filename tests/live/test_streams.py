@@ -203,7 +203,7 @@ def issue_invoice(shop):
     ],
 )
 def test_download_of_the_manual_saves_its_writes_and_closes_its_connection(
-    listen, settings, monkeypatch, left_out, is_saved, keeps_connection
+    listen, settings, monkeypatch, *, left_out, is_saved, keeps_connection
 ):
     ((where, code),) = [pair for pair in snippets("docs/using.md") if "def invoice" in pair[1]]
     names = {"__name__": "page", "config": config, "issue_invoice": issue_invoice}

@@ -12,6 +12,7 @@ pytestmark = pytest.mark.long
 
 RELEASE_0_5_0 = "4feb6508"
 PAGE = (ROOT / "docs/upgrading-a-checkout.md").read_text("utf-8")
+(ADVICE,) = re.findall(r"`manage.py (raft_config set NEW_CHECKOUT .+?)`", PAGE)
 
 ROLL_OUT = """
 from datetime import timedelta
@@ -34,18 +35,30 @@ with time_machine.travel(time.time() + 4 * 24 * 3600):
 """
 
 
-@pytest.mark.parametrize("steps_taken", [1, 2], ids=["running", "finished"])
-def test_earlier_value_returns_once_it_is_scheduled(tmp_path, tmp_path_factory, steps_taken):
+@pytest.fixture(params=[1, 2], ids=["running", "finished"])
+def site(request, tmp_path, tmp_path_factory):
+    """A site that took one or both steps on 0.5.0, and was upgraded then."""
     site = Project(tmp_path)
     site.configure('RAFT_CONFIG["SETTINGS"]["NEW_CHECKOUT"] = (False,)')
     old_package = tmp_path / "raft_config"  # Python searches the project's folder first
     old_package.symlink_to(code_of(RELEASE_0_5_0, tmp_path_factory.mktemp("old")) / "raft_config")
     site.run("django", "migrate")
-    site.run("django", "shell", "-c", ROLL_OUT % steps_taken)
+    site.run("django", "shell", "-c", ROLL_OUT % request.param)
     old_package.unlink()
+    return site
 
-    (advice,) = re.findall(r"`manage.py (raft_config set NEW_CHECKOUT .+?)`", PAGE)
-    site.run("django", *shlex.split(advice))
+
+@pytest.mark.parametrize(
+    ("command", "expected"),
+    [
+        (ADVICE, ["True", "False"]),
+        (ADVICE.replace("--for-everybody", "--when superuser on"), ["True", "False"]),
+        (ADVICE.replace("--apply-at +3d", ""), ["False", "False"]),
+    ],
+    ids=["plain", "with a rule", "overdue"],
+)
+def test_earlier_value_returns_at_the_time_of_the_lost_end(site, command, expected):
+    site.run("django", *shlex.split(command))
 
     printed = site.run("django", "shell", "-v0", "-c", PRINT_NOW_AND_AFTER_THE_END)
-    assert printed.split() == ["True", "False"]
+    assert printed.split() == expected
