@@ -28,6 +28,7 @@ class Stock:
         return json.dumps(list(StockItem.objects.values("article", "left"))).encode()
 
     def restore(self, data: bytes) -> None:
-        """Replace the whole stock by that of a snapshot; b"" is the stock before any command."""
+        """Replace the stock by a snapshot's; b"" is the stock before any command."""
         StockItem.objects.all().delete()
-        StockItem.objects.bulk_create(StockItem(**item) for item in json.loads(data or "[]"))
+        items = json.loads(data or "[]")
+        StockItem.objects.bulk_create(StockItem(**item) for item in items)

@@ -7,3 +7,19 @@ document.addEventListener("DOMContentLoaded", () => {
     }
   }
 });
+
+// Mark the words of code that site.css may break, because they would make their column too wide.
+document.addEventListener("DOMContentLoaded", () => {
+  const longestWholeWord = 24;
+  for (const word of document.querySelectorAll("table.docutils .pre")) {
+    word.classList.toggle("long-word", word.textContent.length > longestWholeWord);
+  }
+});
+
+// In a search, list a heading with the whole phrase before the pages that have its words anywhere.
+document.addEventListener("DOMContentLoaded", () => {
+  if (window.Scorer) {
+    Scorer.score = ([_page, _title, _anchor, _description, score, _file, kind]) =>
+      kind === "title" ? score + Scorer.title : score;
+  }
+});

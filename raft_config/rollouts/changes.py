@@ -127,9 +127,12 @@ def start(
 ) -> int:
     """Give `value` to the visitors of each step in turn, and then to everybody; return the index.
 
-    A step is a condition and how long it lasts: `("10 %", "1d")`. With `min_requests`, every step
-    with a share waits for evidence. At `expires_at`, the previous value returns, even if the
-    roll-out has finished by then. Raises as `config.set`.
+    A step is a condition and how long it lasts: `("10 %", "1d")`. At `expires_at`, the previous
+    value returns, even if the roll-out has finished by then. Raises as `config.set`.
+
+    `min_requests` counts the web requests that read the setting during one step. The guard needs at
+    least that many with the new value, and as many with the old one; the default is 100. If you
+    give it, every step with a share waits for them. Otherwise a small step may pass without them.
     """
     check_options("rollouts.start", options, ValueOptions)
     delivery.read_latest(name, options.get("timeout_seconds"))

@@ -77,6 +77,7 @@ class Setting(Cleaner[T]):
     An Enum gives its members, and is its own list of choices. `choices` are as in a Django form,
     with keys of that type; a function is called only when a value is entered. With a default of
     None, or a type like `int | None`, None is a value too, and so is an empty form field.
+    `validators` refuse a value by raising `ValidationError`; what they return is ignored.
 
     `secret` values are never shown; `public` ones may be shown to anybody. Where the environment
     has the variable `env`, its value is in force there, and is not replicated. `renamed_from` are

@@ -33,7 +33,7 @@ def blocks():
 def sessions(text):
     """(command, what it prints) for each line with a prompt."""
     for example in re.split(r"^\$ ", text, flags=re.MULTILINE)[1:]:
-        command, _, printed = example.partition("\n")
+        command, _, printed = example.replace("\\\n", "").partition("\n")
         yield command, printed
 
 

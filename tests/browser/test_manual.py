@@ -11,6 +11,14 @@ pytestmark = pytest.mark.long
 TOO_WIDE = """() => [...document.querySelectorAll('html, .table-wrapper')]
     .filter(element => element.scrollWidth > element.clientWidth + 1)
     .map(element => element.innerText.slice(0, 60))"""
+CUT_OFF = """() => [...document.querySelectorAll('pre')]
+    .filter(block => block.scrollWidth > block.clientWidth + 1)
+    .map(block => block.innerText.slice(0, 60))"""
+# A word that wraps within a box of its own begins above the words that come before it.
+GARBLED = """() => [...document.querySelectorAll('td .pre')]
+    .filter(word => word.getClientRects()[0].height >
+        2 * parseFloat(getComputedStyle(word).fontSize))
+    .map(word => word.innerText)"""
 COLOUR = "element => getComputedStyle(element).color"
 
 
@@ -34,6 +42,16 @@ def test_every_page_fits_the_window_and_loads_only_files_of_the_site(chromium, s
     assert too_wide == {}
     assert (site / "conditions.html").as_uri() in loaded
     assert [url for url in loaded if not url.startswith(site.as_uri())] == []
+
+
+def test_no_example_is_cut_off_or_garbled_on_a_desktop(chromium, site):
+    unreadable = {}
+    with chromium.new_page(viewport={"width": 1280, "height": 800}) as page:
+        for path in site.glob("*.html"):
+            page.goto(path.as_uri())
+            if found := page.evaluate(CUT_OFF) + page.evaluate(GARBLED):
+                unreadable[path.name] = found
+    assert unreadable == {}
 
 
 def test_cell_has_the_title_of_its_column_on_a_phone(chromium, site):
@@ -61,6 +79,47 @@ def test_command_is_copied_without_its_prompt_and_its_output(chromium, site):
         copied = page.evaluate("navigator.clipboard.readText()")
     assert output
     assert copied.strip() == command.removeprefix("$ ")
+
+
+def test_command_of_two_lines_is_copied_whole(chromium, site):
+    with chromium.new_page(permissions=["clipboard-read", "clipboard-write"]) as page:
+        page.goto((site / "rollouts.html").as_uri())
+        block = page.locator(".highlight-console").first
+        first, second, *_output = block.locator("pre").inner_text().splitlines()
+        block.locator(".copybtn").click()
+        copied = page.evaluate("navigator.clipboard.readText()")
+    assert first.endswith("\\")
+    assert copied.strip().splitlines() == [first.removeprefix("$ "), second]
+
+
+@pytest.mark.parametrize(
+    ("words", "guide"),
+    [
+        ("audit log", "history"),
+        ("audit trail", "history"),
+        ("rollback", "history"),
+        ("kill switch", "switch-off"),
+        ("A/B test", "flag-recipes"),
+        ("experiment", "flag-recipes"),
+        ("segment", "flag-recipes"),
+        ("allowlist", "flag-recipes"),
+        ("prerequisite", "flag-recipes"),
+        ("sticky", "flag-recipes"),
+        ("canary", "rollouts"),
+        ("gradual rollout", "rollouts"),
+        ("percentage rollout", "rollouts"),
+        ("targeting", "attributes"),
+        ("four-eyes", "approval"),
+        ("feature toggle", "index"),
+    ],
+)
+def test_search_for_a_word_of_the_trade_lists_its_guide_near_the_top(chromium, site, words, guide):
+    with chromium.new_page() as page:
+        page.goto(f"{(site / 'search.html').as_uri()}?q={words}")
+        page.get_by_role("heading", name="Search Results").wait_for()
+        links = page.locator("ul.search li > a").all()[:3]
+        found = [link.get_attribute("href").partition(".html")[0] for link in links]
+    assert guide in found
 
 
 def test_search_leads_to_a_page(chromium, site):

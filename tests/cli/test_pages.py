@@ -96,5 +96,5 @@ def test_page_on_conditions_runs_from_top_to_bottom(settings, stdin, page):
             }
             continue
         for example in text.split("$ ")[1:]:
-            command, _, expected = example.partition("\n")
+            command, _, expected = example.replace("\\\n", "").partition("\n")
             require_same(command, expected, Shell(stdin)(command))

@@ -51,7 +51,8 @@ def test_few_lines_of_the_readme_are_enough(site: Site) -> None:
     settings, reading = blocks("README.md", "Use it", "python")
     (template,) = blocks("README.md", "Use it", "html+django")
     site.append("settings.py", settings)
-    site.follow(*blocks("README.md", "Use it", "console"))
+    (commands,) = blocks("README.md", "Use it", "console")
+    site.follow(commands.replace("\\\n", ""))  # as a shell joins lines
     assert site.shell(printed(reading)) == "30\n"
     assert site.shell(RENDER % template) == "Go to your basket\nPay in one step\n"
     short_way = blocks("docs/three-servers.md", "The short way", "python")

@@ -5,7 +5,7 @@ import re
 import shlex
 import sys
 from datetime import datetime, timedelta
-from types import ModuleType
+from types import ModuleType, SimpleNamespace
 
 import pytest
 import time_machine
@@ -21,9 +21,9 @@ from raft_config import Conditional, config, pytest_plugin, rollouts
 from ..support.project import ROOT
 from ..support.rollouts import Supervisor
 
-PAGE = (ROOT / "docs/flag-recipes.md").read_text()
-INTRODUCTION, ALL_ON, EXPORTED, OLD_VIEW, SALT, WITH_ATTRIBUTES = PAGE.split("\n## ")
-CONTEXT, DEVICE, HOURS, DEPENDENCY, LINK = WITH_ATTRIBUTES.split("\n### ")
+PAGE = (ROOT / "docs/flag-recipes.md").read_text().replace("\\\n", "")  # as a shell joins lines
+INTRODUCTION, ALL_ON, EXPORTED, OLD_VIEW, SALT, AB_TEST, WITH_ATTRIBUTES = PAGE.split("\n## ")
+CONTEXT, DEVICE, HOURS, DEPENDENCY, SEGMENT, LINK = WITH_ATTRIBUTES.split("\n### ")
 FILE = re.compile(r"^```python\n# (\S+)\.py\n(.*?)^```", re.MULTILINE | re.DOTALL)
 
 override_raft_config = pytest_plugin.override_raft_config
@@ -156,6 +156,43 @@ def test_two_flags_with_one_salt_have_the_same_users_until_the_rules_are_removed
     config.ONE_CLICK = Conditional(False)
     config.ONE_CLICK = tenth
     assert users_with("ONE_CLICK") != first_users
+
+
+def test_half_of_the_users_get_each_variant_and_keep_it(follow):
+    def variants():
+        return [config.context(user=f"user{number}").MAX_ITEMS for number in range(200)]
+
+    follow(AB_TEST)
+    first_visit = variants()
+    assert set(first_visit) == {20, 40}
+    assert 80 < first_visit.count(40) < 120
+    assert variants() == first_visit
+
+
+def customer_middleware(get_response):
+    def middleware(request):
+        if "Customer" in request.headers:
+            request.customer = SimpleNamespace(slug=request.headers["Customer"])
+        return get_response(request)
+
+    return middleware
+
+
+def test_two_flags_and_a_task_follow_one_list_of_customers(follow, settings, client):
+    def answers(slug):
+        browser = Client(headers={"Customer": slug})
+        in_task = sys.modules["shop.tasks"].has_new_checkout(SimpleNamespace(slug=slug))
+        return {has(browser, "NEW_CHECKOUT"), has(browser, "LIVE_CHAT"), in_task}
+
+    follow(CONTEXT + SEGMENT)
+    settings.MIDDLEWARE = [*settings.MIDDLEWARE, f"{__name__}.customer_middleware"]
+    assert (answers("deli"), answers("florist")) == ({True}, {False})
+    assert not has(client, "NEW_CHECKOUT")
+    assert not config.context(customer="deli").NEW_CHECKOUT
+
+    config.BETA_CUSTOMERS = ["florist"]
+
+    assert (answers("deli"), answers("florist")) == ({False}, {True})
 
 
 @pytest.mark.slow

@@ -64,7 +64,7 @@ RUN_BY_THEIR_OWN_TEST = {
     "docs/constance.md": ("cli/test_moving.py", 5),
     "docs/deployment.md": ("installed/test_deployment.py", 6),
     "docs/etcd.md": ("etcd/test_page.py", 3),
-    "docs/flag-recipes.md": ("integration/test_flag_recipes.py", 20),
+    "docs/flag-recipes.md": ("integration/test_flag_recipes.py", 25),
     "docs/flagged-views.md": ("integration/test_recipes.py", 2),
     "docs/notifications.md": ("notify/test_page.py", 3),
     "docs/one-database.md": ("e2e/test_one_database.py", 4),
