@@ -72,13 +72,15 @@ def _ignore_closed_output() -> None:
 
     Celery's signal handlers print first. In Celery 5.5, the worker keeps running if that fails.
     """
-    say = celery_worker.safe_say
+    say = getattr(celery_worker, "safe_say", None)
+    if say is None:  # it is not public, and Celery 5.7 needs no help
+        return
 
     def say_if_possible(*arguments: Any, **options: Any) -> None:
         with suppress(OSError):
             say(*arguments, **options)
 
-    celery_worker.safe_say = say_if_possible
+    celery_worker.safe_say = say_if_possible  # type: ignore[attr-defined]
 
 
 class PatientScheduler(Scheduler):
