@@ -11,7 +11,7 @@ import sys
 import threading
 from collections.abc import Callable, Iterator, Mapping
 from concurrent.futures import Executor
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from contextvars import Context, copy_context
 from functools import cache
 from importlib import import_module
@@ -358,6 +358,23 @@ def socket_of(response: Any) -> Any:
     The response still has it after "Connection: close", unlike the connection.
     """
     return response._fp.fp.raw._sock  # noqa: SLF001 - no public way
+
+
+def let_celery_stop_without_output() -> None:
+    """Let this process's Celery worker stop even if its terminal or pipe is closed.
+
+    Celery's signal handlers print first. In Celery 5.5, the worker keeps running if that fails.
+    """
+    worker_module: Any = import_module("celery.apps.worker")
+    say = getattr(worker_module, "safe_say", None)
+    if say is None:  # a later release; 5.7 already stops without our help
+        return
+
+    def say_if_possible(*arguments: Any, **options: Any) -> None:
+        with suppress(OSError):
+            say(*arguments, **options)
+
+    worker_module.safe_say = say_if_possible
 
 
 def is_uvicorn_stopping() -> bool:

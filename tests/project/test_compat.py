@@ -13,6 +13,7 @@ import django
 import pytest
 import requests
 from asgiref.local import Local
+from celery.apps import worker as celery_worker
 from django.core.mail import EmailMessage
 from django.db import close_old_connections, connection
 from django.db.utils import ConnectionHandler
@@ -205,3 +206,20 @@ def test_context_variable_is_adopted_without_the_help_of_asgiref(monkeypatch):
     compat.adopt_context(context)
 
     assert zone.get() == "Europe/Zurich"
+
+
+def test_celery_worker_ignores_that_it_cannot_print(monkeypatch):
+    attempts = []
+
+    def say_into_closed_pipe(text):
+        attempts.append(text)
+        raise BrokenPipeError
+
+    monkeypatch.setattr(celery_worker, "safe_say", say_into_closed_pipe)
+    compat.let_celery_stop_without_output()
+    celery_worker.safe_say("worker: Warm shutdown")
+    assert attempts == ["worker: Warm shutdown"]
+
+    monkeypatch.delattr(celery_worker, "safe_say")
+    compat.let_celery_stop_without_output()
+    assert not hasattr(celery_worker, "safe_say")

@@ -8,15 +8,14 @@ from __future__ import annotations
 
 import os
 import threading
-from contextlib import suppress
 from datetime import timedelta
 from typing import Any
 
 from celery import Celery, current_app
-from celery.apps import worker as celery_worker
 from celery.beat import Scheduler, Service
 
 from ...checks import NODE_TAG
+from ...compat import let_celery_stop_without_output
 from ...exceptions import noop
 from ...tasks import KEPT_BEATS, SteadySchedule, queue_name, seconds_between_beats, tick
 from ..cli.command import TranslatedCommand, require_own_tables
@@ -67,22 +66,6 @@ def make_app() -> Celery:
     return app
 
 
-def _ignore_closed_output() -> None:
-    """Let the worker stop even if its terminal or pipe is closed.
-
-    Celery's signal handlers print first. In Celery 5.5, the worker keeps running if that fails.
-    """
-    say = getattr(celery_worker, "safe_say", None)
-    if say is None:  # it is not public, and Celery 5.7 needs no help
-        return
-
-    def say_if_possible(*arguments: Any, **options: Any) -> None:
-        with suppress(OSError):
-            say(*arguments, **options)
-
-    celery_worker.safe_say = say_if_possible  # type: ignore[attr-defined]
-
-
 class PatientScheduler(Scheduler):
     """Sleeps until the next beat is due.
 
@@ -121,7 +104,7 @@ class Command(TranslatedCommand):
         set_default()
         beat = Service(app, scheduler_cls=PatientScheduler)
         threading.Thread(target=beat.start, name="raft-beat", daemon=True).start()
-        _ignore_closed_output()
+        let_celery_stop_without_output()
         try:
             worker.start()
         finally:
