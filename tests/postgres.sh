@@ -5,21 +5,17 @@
 # gone when the command ends. It flushes as a real one does: the tests are about that, too.
 set -euo pipefail
 
-bin=$(ls -d /usr/lib/postgresql/*/bin 2>/dev/null | sort -V | tail -1)
-if [ -z "$bin" ]; then
-    echo "tests/postgres.sh: install PostgreSQL first (Debian: apt-get install postgresql)." >&2
-    exit 1
-fi
-
 dir=$(mktemp -d /tmp/raft_config_postgres.XXXXXX)
+trap 'rm -rf "$dir"' EXIT
+# This creates the data folder, and prints where PostgreSQL's programs are.
+bin=$(python3 "$(dirname "$0")/support/postgres.py" "$dir/data")
+
 as_owner=()
 # PostgreSQL refuses to run as root.
 if [ "$(id -u)" = 0 ]; then
-    chown postgres "$dir"
     as_owner=(setpriv --reuid=postgres --regid=postgres --clear-groups)
 fi
 
-"${as_owner[@]}" "$bin/initdb" -D "$dir/data" -A trust -U postgres -E UTF8 --no-locale >"$dir.log"
 # Each thread of each web worker of three nodes may keep a connection.
 "${as_owner[@]}" "$bin/postgres" -D "$dir/data" -k "$dir" -c max_connections=400 -c listen_addresses= >>"$dir.log" 2>&1 &
 server=$!

@@ -16,7 +16,7 @@ from pathlib import Path
 
 from benchmarks.nodes import wait_for
 from tests.e2e.databases import on_postgres, postgres
-from tests.power.servers import as_owner
+from tests.support.postgres import as_postgres
 
 from .cluster import FaultyCluster
 from .registry import Proof, again_and_again, fault
@@ -122,7 +122,7 @@ def _begin_server(data: Path) -> None:
     """As it was begun the first time; it ends with us."""
     command = shlex.split((data / "postmaster.opts").read_text())
     with (data.parent / "again.log").open("ab") as log:
-        server = subprocess.Popen([*as_owner(), *command], stdout=log, stderr=log)  # noqa: S603
+        server = subprocess.Popen([*as_postgres(), *command], stdout=log, stderr=log)  # noqa: S603
 
     def end() -> None:
         server.send_signal(signal.SIGINT)  # does nothing to one that has ended

@@ -11,9 +11,8 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
 
-BIN = max(
-    Path("/usr/lib/postgresql").glob("*/bin"), key=lambda path: int(path.parts[-2]), default=None
-)
+from ..support.postgres import POSTGRES_BIN, as_postgres, create_data_folder
+
 START_SECONDS = 60.0
 SMALL = (
     *("shared_buffers=1MB", "max_wal_size=4MB", "min_wal_size=2MB", "checkpoint_timeout=30s"),
@@ -64,9 +63,7 @@ class Postgres:
     def create(self) -> None:
         """An empty cluster, with small files of its WAL."""
         self._own()
-        options = ("-A", "trust", "-U", "postgres", "-E", "UTF8", "--no-locale", "--wal-segsize=1")
-        command = (*as_owner(), BIN / "initdb", "-D", self.data, *options, "-N")
-        subprocess.run(command, check=True, capture_output=True)  # noqa: S603 - our own command
+        create_data_folder(self.data, "--wal-segsize=1", "--no-sync")
 
     def _own(self) -> None:
         """PostgreSQL wants to own its folder, and refuses to be root."""
@@ -83,7 +80,8 @@ class Postgres:
         """Served, until it is stopped as by a crash."""
         self._own()
         settings = [f"-c{option}" for option in (*SMALL, *options)]
-        command = [*as_owner(), BIN / "postgres", "-D", self.data, "-k", self.folder, *settings]
+        folders = ("-D", self.data, "-k", self.folder)
+        command = [*as_postgres(), POSTGRES_BIN / "postgres", *folders, *settings]
         with (self.folder / "server.log").open("ab") as log:
             server = subprocess.Popen(  # noqa: S603 - our own command
                 command, env={**os.environ, **environment}, stdout=log, stderr=log
@@ -99,18 +97,12 @@ class Postgres:
 
     def _wait(self, server: subprocess.Popen[bytes]) -> None:
         deadline = time.monotonic() + START_SECONDS
-        ready = (BIN / "pg_isready", "-q", "-h", self.folder)
+        ready = (POSTGRES_BIN / "pg_isready", "-q", "-h", self.folder)
         while subprocess.run(ready, check=False).returncode:  # noqa: S603 - our own command
             log = (self.folder / "server.log").read_text(errors="replace")
             assert server.poll() is None, f"PostgreSQL does not start: {log[-2000:]}"
             assert time.monotonic() < deadline, f"PostgreSQL is not ready: {log[-2000:]}"
             time.sleep(0.02)
-
-
-def as_owner() -> tuple[str, ...]:
-    if os.getuid():
-        return ()
-    return ("setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups")
 
 
 SERVERS: Mapping[str, type[Sqlite | Postgres]] = {"sqlite": Sqlite, "postgres": Postgres}

@@ -7,13 +7,13 @@ more of it; docs/reliability.md says how much was done.
 
 import pytest
 
+from ..support.postgres import POSTGRES_BIN
 from .experiment import Experiment
 from .mutants import MUTANTS
 from .recording import COMPILER, WHY_NOT
-from .servers import BIN
 
 pytestmark = [pytest.mark.long, pytest.mark.skipif(COMPILER is None, reason=WHY_NOT)]
-NEEDS_POSTGRES = pytest.mark.skipif(BIN is None, reason="PostgreSQL is not installed")
+NEEDS_POSTGRES = pytest.mark.skipif(POSTGRES_BIN is None, reason="PostgreSQL is not installed")
 
 
 @pytest.mark.parametrize("checkpoint_pages", [1000, 40])

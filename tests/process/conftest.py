@@ -13,9 +13,10 @@ from raft_config.storage import queries
 from raft_config.storage.vendors import SQLite
 
 from ..support.peers import eventually
+from ..support.postgres import as_postgres
 from ..support.single_node import store
 from .containers import Command
-from .databases import MariaDB, Network, PostgreSQL, as_postgres, free_port, program, run
+from .databases import MariaDB, Network, PostgreSQL, free_port, program, run
 from .stand_in import Database, pollers, refresher
 
 SERVERS = {driver: kind for kind in (PostgreSQL, MariaDB) for driver in kind.drivers}

@@ -14,6 +14,7 @@ from contextlib import closing, suppress
 from pathlib import Path
 
 from ..support.peers import eventually
+from ..support.postgres import POSTGRES_BIN, as_postgres, create_data_folder
 
 
 def free_port():
@@ -31,12 +32,6 @@ def program(name, *folders):
     found = shutil.which(name, path=os.pathsep.join([*map(str, folders), os.environ["PATH"]]))
     assert found, f"{name} is not installed; .ci/setup names the packages"
     return found
-
-
-def as_postgres():
-    """PostgreSQL and PgBouncer refuse to run as root."""
-    is_root = os.geteuid() == 0
-    return ["setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups"] * is_root
 
 
 class Server:
@@ -85,18 +80,12 @@ class PostgreSQL(Server):
     backend, user, first_database, stopped_by = "postgresql", "postgres", "postgres", signal.SIGINT
     drivers = ("psycopg", "psycopg2")
 
-    def _program(self, name):
-        return program(name, *sorted(Path("/usr/lib/postgresql").glob("*/bin"), reverse=True))
-
     def install(self):
-        if as_postgres():
-            shutil.chown(self.folder, "postgres")
-        options = ("-A", "trust", "-U", "postgres", "-E", "UTF8", "--no-locale", "--no-sync")
-        run(*as_postgres(), self._program("initdb"), "-D", self.folder / "data", *options)
+        create_data_folder(self.folder / "data", "--no-sync")
 
     def command(self):
         place = ("-h", "127.0.0.1", "-p", str(self.port), "-k", self.folder)
-        return [*as_postgres(), self._program("postgres"), "-D", self.folder / "data", *place]
+        return [*as_postgres(), POSTGRES_BIN / "postgres", "-D", self.folder / "data", *place]
 
     def connect(self, database):
         import psycopg  # noqa: PLC0415 - only these tests need it
@@ -108,8 +97,8 @@ class PostgreSQL(Server):
         def at(server):
             return "-h", "127.0.0.1", "-p", str(server.port), "-U", "postgres", "shop"
 
-        dump = run(self._program("pg_dump"), "--clean", "--if-exists", *at(self))
-        run(self._program("psql"), "-X", *at(other), input=dump)
+        dump = run(POSTGRES_BIN / "pg_dump", "--clean", "--if-exists", *at(self))
+        run(POSTGRES_BIN / "psql", "-X", *at(other), input=dump)
 
 
 class MariaDB(Server):

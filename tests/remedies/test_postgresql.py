@@ -12,6 +12,7 @@ from typing import Any
 import pytest
 
 from tests.e2e.growing import Cluster
+from tests.support.postgres import POSTGRES_BIN, create_data_folder
 
 from .diagnosis import await_health, await_voters
 from .machine import NEEDS_ROOT, deploy, small_disk
@@ -20,13 +21,12 @@ from .operator import REAL_NODES, change, edit_settings, refusal, start, stop
 
 psycopg = pytest.importorskip("psycopg")
 
-PROGRAMS = max(Path("/usr/lib/postgresql").glob("*/bin"), default=None)
 DISK_MEGABYTES = 200
 
 pytestmark = [
     *REAL_NODES,
     NEEDS_ROOT,
-    pytest.mark.skipif(PROGRAMS is None, reason="PostgreSQL is not installed"),
+    pytest.mark.skipif(POSTGRES_BIN is None, reason="PostgreSQL is not installed"),
 ]
 
 
@@ -37,7 +37,7 @@ class Server:
         self.folder = folder
 
     def run(self, program: str, *words: object, check: bool = True) -> None:
-        line = [PROGRAMS / program, "-D", self.folder, *words]
+        line = [POSTGRES_BIN / program, "-D", self.folder, *words]
         subprocess.run(line, user="postgres", cwd="/", check=check, timeout=120)  # noqa: S603 - ours
 
     def start(self) -> None:
@@ -58,9 +58,8 @@ class Server:
 def server(shared: Cluster) -> Iterator[Server]:
     """The server of node d, which joins the other three."""
     with small_disk(DISK_MEGABYTES) as disk:
-        shutil.chown(disk, "postgres")
         found = Server(disk / "primary")
-        found.run("initdb", "-A", "trust", "-E", "UTF8", "--no-locale")
+        create_data_folder(found.folder)
         found.start()
         try:
             install(shared, "d")
