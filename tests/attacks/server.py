@@ -9,7 +9,6 @@ import re
 import signal
 import socket
 import sqlite3
-import subprocess
 import sys
 from contextlib import closing, contextmanager, suppress
 from pathlib import Path
@@ -22,8 +21,9 @@ from raft_config.core.messages import Envelope
 from raft_config.transport import wire
 from raft_config.transport.auth import Signer
 from tests.support.peers import GENERATION, eventually
+from tests.support.project_folder import ProjectFolder
+from tests.support.releases import ROOT
 
-ROOT = Path(__file__).resolve().parent.parent.parent
 SECRET = "for the tests only, thirty-two letters"
 CLUSTER = "attacked"
 THREADS = 8
@@ -31,28 +31,21 @@ TIMERS = ("role_data", "role_lag")
 """Columns of the node's row that only say when a leader was heard, or a wait ends."""
 
 
-class Server:
+class Server(ProjectFolder):
     """gunicorn with one worker of several threads, on a database of its own."""
 
     def __init__(self, folder):
-        self.folder = folder
+        own = {
+            "PYTHONPATH": str(ROOT),
+            "DJANGO_SETTINGS_MODULE": "tests.attacks.server_settings",
+            "DATA_DIR": str(folder),
+            "SECRETS": json.dumps([SECRET]),
+        }
+        super().__init__(folder, os.environ | own)
         self.secrets = [SECRET]
         self.port = free_ports(1)
         self.process = None
-        subprocess.run(
-            [sys.executable, "manage.py", "migrate", "-v0"],
-            cwd=ROOT,
-            env=self._environment(),
-            check=True,
-        )
-
-    def _environment(self):
-        return {
-            **os.environ,
-            "DJANGO_SETTINGS_MODULE": "tests.attacks.server_settings",
-            "DATA_DIR": str(self.folder),
-            "SECRETS": json.dumps(self.secrets),
-        }
+        self.manage("migrate")
 
     def start(self, *options):
         """Start it, and wait until it answers."""
@@ -62,15 +55,9 @@ class Server:
             *("--threads", str(THREADS), "--keep-alive", "75", "--graceful-timeout", "1"),
             *("--no-control-socket", *options),
         ]
-        with (self.folder / "web.log").open("ab") as log:
-            self.process = subprocess.Popen(  # noqa: S603 - our own command line
-                command,
-                cwd=ROOT,
-                env=self._environment(),
-                stdout=log,
-                stderr=subprocess.STDOUT,
-                start_new_session=True,
-            )
+        self.environment["SECRETS"] = json.dumps(self.secrets)
+        log = self.folder / "web.log"
+        self.process = self.start_process(command, log=log, start_new_session=True)
         eventually(self._answers)
 
     def _answers(self):

@@ -31,9 +31,6 @@ class Site(Project):
         present = (self.folder / "site_settings.py").read_text()
         self.write("site_settings.py", "\n".join([present, *lines]))
 
-    def manage(self, *words):
-        return self.run("django", *words)
-
     def shell(self, program, code=0):
         return self.run("django", "shell", "-v0", "-c", program, code=code).strip()
 

@@ -5,11 +5,11 @@ from __future__ import annotations
 import os
 import subprocess
 import sys
-from pathlib import Path
 
 import pytest
 
-ROOT = Path(__file__).resolve().parent.parent.parent
+from ..support.project import Project
+
 SETTINGS = """
 from pathlib import Path
 from raft_config.storage import sqlite_database
@@ -32,24 +32,13 @@ RAFT_CONFIG["DATABASE"] = "raft_config"
 @pytest.fixture
 def manage(tmp_path):
     """A function that runs a command in a project of its own, not migrated yet."""
-    (tmp_path / "project_settings.py").write_text(SETTINGS)
+    project = Project(tmp_path)
+    project.write("site_settings.py", SETTINGS)
+    project.environment["PATH"] = ""
 
     def run(*words, code, stdout=subprocess.PIPE):
-        ended = subprocess.run(  # noqa: S603 - our own command line
-            [sys.executable, "-m", "django", *words],
-            cwd=tmp_path,
-            env={
-                "PYTHONPATH": f"{ROOT}:{tmp_path}",
-                "DJANGO_SETTINGS_MODULE": "project_settings",
-                "PATH": "",
-            },
-            stdout=stdout,
-            stderr=subprocess.PIPE,
-            text=True,
-            timeout=60,
-            check=False,
-        )
-        assert ended.returncode == code, (ended.stdout, ended.stderr)
+        command = [sys.executable, "-m", "django", *words]
+        ended = project.run_process(command, code=code, stdout=stdout)
         assert "Traceback" not in ended.stderr
         return ended
 
@@ -62,7 +51,7 @@ def manage(tmp_path):
 )
 def test_missing_tables_are_made_by_the_command_that_is_reported(manage, tmp_path, command):
     """Also by the drivers, which would fail at each tick."""
-    with (tmp_path / "project_settings.py").open("a") as settings:
+    with (tmp_path / "site_settings.py").open("a") as settings:
         settings.write(IN_A_FILE_OF_ITS_OWN)
     ended = manage(*command, code=3)
     assert ended.stderr == (

@@ -22,6 +22,7 @@ from pathlib import Path
 from benchmarks.nodes import free_ports
 
 from ..support import servers
+from ..support.project_folder import ProjectFolder
 
 ROOT = Path(__file__).resolve().parents[2]
 PATIENCE_SECONDS = 30
@@ -54,23 +55,23 @@ def code_of_model(model):
     ]
 
 
-class Project:
+class Project(ProjectFolder):
     """The code in a folder, from which nodes are started."""
 
     def __init__(self, code=ROOT, *, bug="", **config):
         """`bug` names one of `planted.BUGS`."""
         self.config = config
-        self.folder = Path(tempfile.mkdtemp(prefix="together"))  # short, for the sockets
-        self.template = self.folder / "template.sqlite3"
+        folder = Path(tempfile.mkdtemp(prefix="together"))  # short, for the sockets
+        self.template = folder / "template.sqlite3"
         if servers.KIND != "sqlite":
-            self.template = self.folder.name
+            self.template = folder.name
             servers.create_database(servers.KIND, self.template)
         environment = {**os.environ, "PYTHONPATH": str(ROOT)}
         environment.pop("DJANGO_SETTINGS_MODULE", None)
-        self._process = subprocess.Popen(  # noqa: S603 - our own module
+        super().__init__(folder, environment)
+        self._process = self.start_process(
             [sys.executable, "-m", "tests.combinations.site", str(self.template), bug],
             cwd=code,
-            env=environment,
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             text=True,

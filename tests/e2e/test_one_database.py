@@ -8,7 +8,6 @@ from __future__ import annotations
 import json
 import os
 import socket
-import subprocess
 import sys
 import time
 import uuid
@@ -20,6 +19,7 @@ import pytest
 import requests
 
 from ..project.test_docs import ROOT, snippets
+from ..support.project_folder import ProjectFolder
 
 pytestmark = [
     pytest.mark.long,
@@ -114,10 +114,17 @@ def until(find):
     return found
 
 
-class Site:
+class Site(ProjectFolder):
     def __init__(self, folder, stack):
-        self.folder, self.stack = folder, stack
+        self.stack = stack
         self.name = f"shop_{uuid.uuid4().hex}"
+        own = {
+            "PYTHONPATH": str(ROOT),
+            "PYTHONDONTWRITEBYTECODE": "1",  # a test may rewrite a module within a second
+            "DJANGO_SETTINGS_MODULE": "settings",
+            "SHOP": self.name,
+        }
+        super().__init__(folder, os.environ | own)
         self.sql(f"CREATE DATABASE {self.name}", "postgres")
         stack.callback(self.sql, f"DROP DATABASE {self.name} WITH (FORCE)", "postgres")
         self.write(shop=SHOP, wsgi=SERVER.format("wsgi"), asgi=SERVER.format("asgi"))
@@ -138,17 +145,11 @@ class Site:
             cursor = connection.execute(statement)
             return cursor.fetchall() if cursor.description else []
 
-    def _options(self, **more):
-        own = {"SHOP": self.name, "HOSTNAME": f"web-{uuid.uuid4().hex[:8]}", **more}
-        own |= {"DJANGO_SETTINGS_MODULE": "settings", "PYTHONPATH": str(ROOT)}
-        return {"cwd": self.folder, "env": os.environ | own, "stderr": subprocess.STDOUT}
-
-    def manage(self, *words, code=0):
-        command = [sys.executable, "-B", "-m", "django", *words]
-        options = self._options() | {"stdout": subprocess.PIPE, "text": True}
-        done = subprocess.run(command, check=False, **options)  # noqa: S603 - our own command
-        assert done.returncode == code, done.stdout
-        return done.stdout
+    @property
+    def options(self):
+        """Each process gets a new host name, as a container does."""
+        host_name = f"web-{uuid.uuid4().hex[:8]}"
+        return super().options | {"env": self.environment | {"HOSTNAME": host_name}}
 
     def python(self, code):
         return self.manage("shell", "-v0", "-c", code)
@@ -160,10 +161,9 @@ class Site:
             "gunicorn": ["wsgi", "-b", f"fd://{number}", "--worker-tmp-dir", ".", "-t", "0"],
             "uvicorn": ["asgi:application", "--fd", str(number), "--lifespan", "off"],
         }[server]
-        command = [sys.executable, "-B", "-m", server, *given, "--log-level", "error", *words]
-        output = self.stack.enter_context((self.folder / "output").open("ab"))
-        options = self._options(**environment) | {"stdout": output, "pass_fds": [number]}
-        process = subprocess.Popen(command, **options)  # noqa: S603 - our own command
+        command = [sys.executable, "-m", server, *given, "--log-level", "error", *words]
+        log = self.folder / "output"
+        process = self.start_process(command, log=log, variables=environment, pass_fds=[number])
         self.stack.callback(process.wait)
         self.stack.callback(process.terminate)
         return f"http://127.0.0.1:{listening.getsockname()[1]}/"

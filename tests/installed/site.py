@@ -15,6 +15,8 @@ from typing import TypeVar
 
 import requests
 
+from ..support.project_folder import ProjectFolder
+
 T = TypeVar("T")
 
 ROOT = Path(__file__).resolve().parent.parent.parent
@@ -69,17 +71,18 @@ def repeat_until_right(step: Callable[[], T]) -> T:
     return step()
 
 
-class Site:
+class Site(ProjectFolder):
     """A project in a folder; `environment` is what its processes find there beside PATH."""
+
+    timeout_seconds = PATIENCE_SECONDS
 
     def __init__(self, python: Path, folder: Path, environment: dict[str, str]) -> None:
         self.python = python
-        self.folder = folder
         # The temporary directory too: what nodes map there is named after the path of their
         # database, but nothing that a test leaves should lie outside of its folder.
         path = f"{python.parent}:{os.environ['PATH']}"
         own = {"PATH": path, "TMPDIR": str(folder), "HOME": str(folder)}
-        self.environment = own | environment
+        super().__init__(folder, own | environment)
 
     @classmethod
     def start(cls, python: Path, folder: Path) -> Site:
@@ -92,22 +95,12 @@ class Site:
         with (self.folder / "mysite" / name).open("a", encoding="utf-8") as file:
             file.write(f"\n{block}")
 
-    def run(self, *words: str) -> str:
+    def run(self, *words: str, code: int = 0) -> str:
         """What it prints. Warnings are errors, as in the other tests."""
-        ended = subprocess.run(  # noqa: S603 - our own command line
-            [str(self.python), "-W", "error", *words],
-            cwd=self.folder,
-            env=self.environment,
-            capture_output=True,
-            text=True,
-            timeout=PATIENCE_SECONDS,
-            check=False,
-        )
-        assert ended.returncode == 0, f"{words}\n{ended.stdout}{ended.stderr}"
-        return ended.stdout
+        return self.run_process([self.python, "-W", "error", *words], code=code).stdout
 
-    def manage(self, *words: str) -> str:
-        return self.run("manage.py", *words)
+    def manage(self, *words: str, code: int = 0) -> str:
+        return self.run("manage.py", *words, code=code)
 
     def follow(self, block: str) -> None:
         follow(block, self.folder, self.environment)
@@ -119,15 +112,7 @@ class Site:
     def running(self, *words: str) -> Iterator[None]:
         """A process for the length of a block."""
         log = self.folder / f"{words[-1].replace('/', '_')}.log"
-        with log.open("ab") as output:
-            process = subprocess.Popen(  # noqa: S603 - our own command line
-                [str(self.python), *words],
-                cwd=self.folder,
-                env=self.environment,
-                stdout=output,
-                stderr=output,
-                start_new_session=True,
-            )
+        process = self.start_process([self.python, *words], log=log, start_new_session=True)
         try:
             yield
             assert process.poll() is None, log.read_text()

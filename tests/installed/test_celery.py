@@ -117,15 +117,11 @@ class Machine:
         """Start a command that the page shows for node a."""
         command = command.replace(".a", f".{self.node_id}")
         command = command.replace("python ", f"{self.site.python} ")
-        with (self.site.folder / "processes.log").open("ab") as log:
-            process = subprocess.Popen(  # noqa: S603 - our own page
-                ["/bin/sh", "-c", command.removeprefix("$ ")],
-                cwd=self.site.folder,
-                env=self.site.environment,
-                stdout=log,
-                stderr=log,
-                start_new_session=True,
-            )
+        process = self.site.start_process(
+            ["/bin/sh", "-c", command.removeprefix("$ ")],
+            log=self.site.folder / "processes.log",
+            start_new_session=True,
+        )
         self.processes.append(process)
 
     def start_node(self, worker: str) -> None:

@@ -16,6 +16,7 @@ import pytest
 import requests
 
 from ..installed.site import HOST, PATIENCE_SECONDS, ROOT, blocks, eventually
+from ..support.project_folder import ProjectFolder
 
 pytestmark = pytest.mark.long
 
@@ -70,37 +71,26 @@ class Serving(LiveServerTestCase):
 """
 
 
-class Project:
+class Project(ProjectFolder):
     def __init__(self, folder):
-        self.folder = folder
         # Without PYTHONUTF8, a pipe on Windows has an encoding that lacks most characters.
         ours = ("DJANGO_SETTINGS_MODULE", "PYTHONUTF8")
-        self.environment = {name: value for name, value in os.environ.items() if name not in ours}
-        self.environment["PYTHONPATH"] = str(ROOT)
+        inherited = {name: value for name, value in os.environ.items() if name not in ours}
+        super().__init__(folder, inherited | {"PYTHONPATH": str(ROOT)})
 
     def start(self, *words, output=subprocess.PIPE):
-        return subprocess.Popen(  # noqa: S603 - our own command line
-            [sys.executable, *words],
-            cwd=self.folder,
-            env=self.environment,
-            stdin=subprocess.DEVNULL,
-            stdout=output,
-            stderr=output,
-            text=True,
-            errors="replace",
+        command = [sys.executable, *words]
+        return self.start_process(
+            command, stdout=output, stderr=output, text=True, errors="replace"
         )
 
-    def run(self, *words):
-        with self.start(*words) as process:
-            try:
-                out, err = process.communicate(timeout=2 * PATIENCE_SECONDS)
-            finally:
-                process.kill()
-        assert (process.returncode, "Traceback" in err) == (0, False), f"{words}\n{out}{err}"
-        return out + err
+    def run(self, *words, code=0):
+        ended = self.run_process([sys.executable, *words], code=code, errors="replace")
+        assert "Traceback" not in ended.stderr, ended.stderr
+        return ended.stdout + ended.stderr
 
-    def manage(self, *words):
-        return self.run("manage.py", *words)
+    def manage(self, *words, code=0):
+        return self.run("manage.py", *words, code=code)
 
     def append(self, name, text):
         with (self.folder / "mysite" / name).open("a", encoding="utf-8") as file:

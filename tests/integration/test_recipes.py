@@ -64,8 +64,8 @@ def copy(migrated, tmp_path):
     """A function that makes another site with the same code."""
 
     def make(name="site"):
-        project = Project(tmp_path)
-        project.folder = shutil.copytree(migrated, tmp_path / name)
+        project = Project(tmp_path / name)
+        shutil.copytree(migrated, project.folder, dirs_exist_ok=True)
         return project
 
     return make

@@ -1,5 +1,4 @@
 import subprocess
-import sys
 from contextlib import ExitStack
 from functools import cache
 
@@ -16,7 +15,7 @@ from ..support.peers import eventually
 from ..support.postgres import as_postgres
 from ..support.single_node import store
 from .containers import Command
-from .databases import MariaDB, Network, PostgreSQL, free_port, program, run
+from .databases import MariaDB, Network, PostgreSQL, free_port, program
 from .stand_in import Database, pollers, refresher
 
 SERVERS = {driver: kind for kind in (PostgreSQL, MariaDB) for driver in kind.drivers}
@@ -51,7 +50,7 @@ def servers(tmp_path_factory):
         def start(kind, _number):
             stack.callback((server := kind()).close)
             editor = Command(folder, server.entry(), kind.drivers[0])
-            run(sys.executable, "-m", "django", "migrate", **editor.options)
+            editor.manage("migrate")
             stack.callback(editor.start().close)
             return server, editor
 

@@ -18,6 +18,7 @@ from pathlib import Path
 import requests
 
 from ..support.peers import PATIENCE_SECONDS, eventually
+from ..support.project_folder import ProjectFolder
 from ..support.releases import ROOT
 from .databases import program
 from .project.tasks import celery_in
@@ -26,7 +27,7 @@ PATIENT = {"refresher.WAIT_SECONDS": PATIENCE_SECONDS}
 """A loaded machine is no silent database."""
 
 
-class Container:
+class Container(ProjectFolder):
     workers = 1
     others = 0
     """Processes beside the workers that have loaded the site, and may keep a connection."""
@@ -35,27 +36,26 @@ class Container:
     path = ""
 
     def __init__(self, folder, entry, driver, *, times=None, code=ROOT, variables=None):
-        self.folder = folder / uuid.uuid4().hex
-        self.folder.mkdir()
+        own_folder = folder / uuid.uuid4().hex
+        own_folder.mkdir()
         times = PATIENT | (times or {}) if code == ROOT else {}
         own = {
             "DJANGO_SETTINGS_MODULE": "project.settings",
             "PYTHONPATH": os.pathsep.join([str(code), str(Path(__file__).parent)]),
-            "TMPDIR": str(self.folder),
+            "TMPDIR": str(own_folder),
             "SITE_DATABASE": json.dumps(entry),
             "SITE_DRIVER": driver,
             "SITE_TIMES": json.dumps(times),
             "SITE_LISTENS": "yes" * self.listens,
         }
-        self.options = {"cwd": self.folder, "env": os.environ | own | (variables or {})}
+        super().__init__(own_folder, os.environ | own | (variables or {}))
 
     def start(self):
         return self._start(self.command())
 
     def _start(self, command, **options):
-        with (self.folder / "log").open("ab") as log:
-            options = self.options | {"stdout": log, "stderr": log} | options
-            self.process = subprocess.Popen(command, start_new_session=True, **options)  # noqa: S603
+        log = self.folder / "log"
+        self.process = self.start_process(command, log=log, start_new_session=True, **options)
         return self
 
     def send(self, number):

@@ -6,7 +6,6 @@ Meanwhile the app is busy with a roll-out, a scheduled change and a notification
 import json
 import signal
 import socket
-import sys
 import uuid
 from typing import NamedTuple
 
@@ -14,7 +13,6 @@ import pytest
 
 from ..support.peers import PATIENCE_SECONDS, eventually
 from .containers import KINDS, Command, Eventlet, WebServer, celery, gunicorn
-from .databases import run
 
 pytestmark = pytest.mark.long
 
@@ -80,8 +78,7 @@ class Trial:
         refusing = site.stack.enter_context(socket.socket())
         refusing.bind(("127.0.0.1", 0))  # and does not listen
         self.hook = f"http://127.0.0.1:{refusing.getsockname()[1]}/"
-        options = Command(site.folder, self.direct, set_up.driver).options
-        run(sys.executable, "-m", "django", "migrate", **options)
+        Command(site.folder, self.direct, set_up.driver).manage("migrate")
 
     def start(self, kind, entry, **variables):
         entry = {"CONN_MAX_AGE": 0} | entry

@@ -1,13 +1,11 @@
 """What concerns one kind of server: notifications, a pooler, a frozen lock holder, Sentry."""
 
-import subprocess
 import sys
 
 import pytest
 
 from ..support.peers import eventually
 from .containers import KINDS, Command
-from .databases import run
 
 pytestmark = pytest.mark.long
 
@@ -54,9 +52,8 @@ def test_doctor_tries_the_connection_that_a_read_uses(site):
     )
 
     def doctor(user):
-        options = Command(site.folder, site.server.entry() | {"USER": user}, site.driver).options
-        command = [sys.executable, "-c", script]
-        return subprocess.run(command, capture_output=True, text=True, check=False, **options)  # noqa: S603
+        container = Command(site.folder, site.server.entry() | {"USER": user}, site.driver)
+        return container.run_process([sys.executable, "-c", script], code=None)
 
     wrong, right = doctor("nobody"), doctor("postgres")
     assert (wrong.returncode, right.returncode) == (1, 0), right.stdout
@@ -85,8 +82,9 @@ from raft_config.storage.queries import select
 name = refresher_of(get_config()).query(lambda: select("default", "SHOW application_name"))
 print(config.SALE, name)
 """
-    options = Command(site.folder, site.server.entry(), site.driver).options
-    assert run(sys.executable, "-c", script, **options) == b"True [('raft_config',)]\n"
+    container = Command(site.folder, site.server.entry(), site.driver)
+    ended = container.run_process([sys.executable, "-c", script])
+    assert ended.stdout == "True [('raft_config',)]\n"
 
 
 @pytest.mark.parametrize("driver", ["psycopg", "mysqlclient"])
@@ -145,5 +143,5 @@ assert not spans, [span["name"] for span in spans]
 
 @pytest.mark.parametrize("driver", ["psycopg"])
 def test_idle_process_sends_nothing_to_sentry(site):
-    options = Command(site.folder, site.server.entry(), site.driver).options
-    run(sys.executable, "-c", WITH_SENTRY, **options)
+    container = Command(site.folder, site.server.entry(), site.driver)
+    container.run_process([sys.executable, "-c", WITH_SENTRY])

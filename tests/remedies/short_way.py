@@ -19,7 +19,6 @@ from benchmarks.nodes import free_ports
 from tests.installed.site import (
     HOST,
     ON_A_BUSY_MACHINE,
-    PATIENCE_SECONDS,
     ROOT,
     Site,
     answers,
@@ -81,16 +80,7 @@ class Machine(Site):
         self.start()
 
     def attempt(self, command: str) -> subprocess.CompletedProcess[str]:
-        return subprocess.run(  # noqa: S603 - our own command line
-            [self.python, "manage.py", *shlex.split(command)],
-            cwd=self.folder,
-            env=self.environment,
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            text=True,
-            timeout=PATIENCE_SECONDS,
-            check=False,
-        )
+        return self.run_process([self.python, "manage.py", *shlex.split(command)], code=None)
 
     def type(self, command: str) -> str:
         """Run a command of `manage.py`, which must succeed; return all that it prints."""

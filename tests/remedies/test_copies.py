@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import sqlite3
-import subprocess
 import sys
 from contextlib import closing
 from pathlib import Path
@@ -14,6 +13,7 @@ import pytest
 from benchmarks.nodes import wait_for
 from tests.e2e.growing import MANAGE, Cluster
 from tests.etcd.server import needs_etcd
+from tests.support.project_folder import ProjectFolder
 
 from .operator import REAL_NODES, await_value, change, file_of, refusal, start, stop
 from .with_etcd import site
@@ -23,24 +23,18 @@ pytestmark = REAL_NODES
 CHANGE = ("raft_config", "set", "SHOP_NAME=staging")
 
 
-class Staging:
+class Staging(ProjectFolder):
     """A copy of a node's database, with that node's settings except for `environment`."""
 
     def __init__(self, nodes: Cluster, node_id: str, folder: Path, **environment: str) -> None:
         folder.mkdir(exist_ok=True)
         copy_database(file_of(nodes, node_id), folder / "db.sqlite3")
         own = nodes.cluster.environment(nodes.cluster.node(node_id))
-        self.environment = {**os.environ, **own, "DATA_DIR": str(folder), **environment}
+        variables = {**os.environ, **own, "DATA_DIR": str(folder), **environment}
+        super().__init__(folder, variables)
 
     def manage(self, *words: str) -> tuple[int, str]:
-        ended = subprocess.run(  # noqa: S603 - our own command
-            [sys.executable, MANAGE, *words],
-            env=self.environment,
-            capture_output=True,
-            text=True,
-            timeout=60,
-            check=False,
-        )
+        ended = self.run_process([sys.executable, MANAGE, *words], code=None)
         return ended.returncode, " ".join((ended.stdout + ended.stderr).split())
 
     def check_detaches(self) -> None:

@@ -7,7 +7,6 @@ import os
 import shutil
 import socket
 import sqlite3
-import subprocess
 import sys
 from contextlib import closing, contextmanager
 from pathlib import Path
@@ -19,30 +18,29 @@ from benchmarks.nodes import wait_for
 from raft_config.live.visitors import VISITOR_COOKIE
 from raft_config.storage.tallies import NEWER_RELEASE
 
+from ..support.project_folder import ProjectFolder
 from ..support.releases import ROOT, code_of
 
 pytestmark = pytest.mark.long
 
 
-class Site:
+class Site(ProjectFolder):
     """One database, and processes of any release."""
 
     def __init__(self, folder):
-        self.folder = folder
+        own = {
+            "PYTHONPATH": str(ROOT),
+            "DJANGO_SETTINGS_MODULE": "guard_site",
+            "TMPDIR": str(folder),
+            "GUARD_FOLDER": str(folder),
+        }
+        super().__init__(folder, os.environ | own)
         shutil.copy(Path(__file__).parents[1] / "guard/site.py", folder / "guard_site.py")
         self.manage("migrate")
 
-    def _options(self, code):
-        variables = {"PYTHONPATH": f"{code}{os.pathsep}{self.folder}", "TMPDIR": str(self.folder)}
-        variables |= {"DJANGO_SETTINGS_MODULE": "guard_site", "GUARD_FOLDER": str(self.folder)}
-        return {"env": os.environ | variables, "cwd": self.folder}
-
-    def manage(self, *words):
-        command = [sys.executable, "-m", "django", *words]
-        return subprocess.check_output(command, **self._options(ROOT))  # noqa: S603 - our own
-
     def rollout(self, *words):
-        return json.loads(self.manage("raft_config", "rollout", "CART", *words, "--json"))
+        command = [sys.executable, "-m", "django", "raft_config", "rollout", "CART", *words]
+        return json.loads(self.run_process([*command, "--json"]).stdout)
 
     def found_by_the_release_before(self):
         with closing(sqlite3.connect(self.folder / "db.sqlite3")) as database:
@@ -63,8 +61,8 @@ class Site:
 
             command = [sys.executable, "-m", "gunicorn", "guard_site:application()", *options]
             command += ["--bind", f"fd://{server.fileno()}", "--no-control-socket"]
-            with subprocess.Popen(  # noqa: S603 - our own
-                command, pass_fds=[server.fileno()], **self._options(code)
+            with self.start_process(
+                command, variables={"PYTHONPATH": str(code)}, pass_fds=[server.fileno()]
             ) as process:
                 try:
                     yield visit

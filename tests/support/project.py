@@ -2,9 +2,9 @@
 
 import subprocess
 import sys
-from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
+from .project_folder import ProjectFolder
+from .releases import ROOT
 
 SETTINGS = """
 from pathlib import Path
@@ -26,9 +26,12 @@ from raft_config.exceptions import InvalidCommandError, NoTestDatabaseError
 """
 
 
-class Project:
+class Project(ProjectFolder):
+    """Its processes inherit no variables from the test run."""
+
     def __init__(self, folder):
-        self.folder = folder
+        environment = {"PYTHONPATH": f"{ROOT}:{folder}", "DJANGO_SETTINGS_MODULE": "site_settings"}
+        super().__init__(folder, environment)
         self.configure()
 
     def configure(self, lines=""):
@@ -41,15 +44,5 @@ class Project:
 
     def run(self, module, *words, code=0):
         """All that `python -m module` prints."""
-        ended = subprocess.run(  # noqa: S603 - our own command line
-            [sys.executable, "-m", module, *words],
-            cwd=self.folder,
-            env={"PYTHONPATH": f"{ROOT}:{self.folder}", "DJANGO_SETTINGS_MODULE": "site_settings"},
-            stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT,
-            text=True,
-            timeout=240,
-            check=False,
-        )
-        assert ended.returncode == code, ended.stdout
-        return ended.stdout
+        command = [sys.executable, "-m", module, *words]
+        return self.run_process(command, code=code, stderr=subprocess.STDOUT).stdout

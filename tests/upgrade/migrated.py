@@ -5,15 +5,16 @@ from __future__ import annotations
 import json
 import os
 import sqlite3
-import subprocess
 import sys
 import time
 from contextlib import closing, contextmanager
 
+from ..support.project_folder import ProjectFolder
+from ..support.releases import ROOT
 from .cluster_databases import planned_cluster
 
 
-class MigratedNode:
+class MigratedNode(ProjectFolder):
     """Calling it runs a command there, and returns what that prints."""
 
     def __init__(self, folder, node_id, sql="", nodes=3, **more):
@@ -21,16 +22,14 @@ class MigratedNode:
         node = cluster.node(node_id)
         node.folder.mkdir(parents=True, exist_ok=True)
         self.database = node.folder / "db.sqlite3"
-        self.environment = {**os.environ, **cluster.environment(node)}
+        super().__init__(ROOT, os.environ | cluster.environment(node))
         self.execute(sql)
         self("migrate", "--verbosity=0")
 
     def __call__(self, *words, accepted=(0,)):
         command = [sys.executable, "manage.py", *words]
-        ended = subprocess.run(  # noqa: S603 - our own command
-            command, env=self.environment, stdout=subprocess.PIPE, text=True, check=False
-        )
-        assert ended.returncode in accepted, ended.stdout
+        ended = self.run_process(command, code=None)
+        assert ended.returncode in accepted, ended.stdout + ended.stderr
         return ended.stdout
 
     def ask(self, *words, **options):
@@ -47,7 +46,7 @@ class MigratedNode:
     @contextmanager
     def driven(self):
         command = [sys.executable, "manage.py", "raft_tick"]
-        with subprocess.Popen(command, env=self.environment) as driver:  # noqa: S603 - likewise
+        with self.start_process(command) as driver:
             try:
                 yield
             finally:
