@@ -195,10 +195,14 @@ class Wagtail(TestCase):
         self.assertRedirects(page, f"/cms/login/?next={LIST_IN_WAGTAIL}")
 
     def test_permissions_are_given_in_the_groups_of_wagtail(self):
+        permissions = Permission.objects.filter(content_type__app_label="raft_config")
+        codenames = {permission.codename for permission in permissions}
+        assert {"view_storedvalue", "change_storedvalue", "operate_cluster"} <= codenames
+
         self.client.force_login(User.objects.create_superuser("root"))
         page = self.client.get(f"/cms/groups/edit/{Group.objects.get(name='Editors').pk}/")
-        for permission in Permission.objects.filter(content_type__app_label="raft_config"):
-            self.assertContains(page, f'value="{permission.pk}"')
+        for permission in permissions:
+            self.assertContains(page, f'name="permissions" value="{permission.pk}"')
 
 
 @skipUnless(HAS_WAGTAIL, "Wagtail is not installed")

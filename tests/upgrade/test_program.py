@@ -8,6 +8,7 @@ from __future__ import annotations
 import asyncio
 import json
 import os
+from contextvars import Context
 from datetime import date, datetime, time, timedelta, timezone
 from decimal import Decimal
 from fractions import Fraction
@@ -316,12 +317,20 @@ def test_reads_are_pinned_or_as_new_as_asked():
     assert config.read("MAX_ITEMS", at_least=index, timeout_seconds=5) == 30
     assert config.read("MAX_ITEMS", consistency="linearizable") == 30
 
-    @config.pinned()
-    def twice():
-        return config.MAX_ITEMS, config.MAX_ITEMS
+    def read_around_a_change(value):
+        before = config.MAX_ITEMS
+        Context().run(config.set, "MAX_ITEMS", value)  # as another request would
+        return before, config.MAX_ITEMS
 
+    @config.pinned()
+    def twice(value):
+        return read_around_a_change(value)
+
+    assert twice(40) == (30, 30)
     with config.pinned():
-        assert twice() == (30, 30)
+        assert read_around_a_change(50) == (40, 40)
+        assert twice(60) == (40, 40)
+    assert config.MAX_ITEMS == 60
 
 
 def test_errors_have_the_names_and_facts_that_programs_use():
