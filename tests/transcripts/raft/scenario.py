@@ -57,6 +57,13 @@ class RecordedNode(MemoryNode):
                 return
         super().receive(envelope)
 
+    def restart(self) -> None:
+        """Lose all that was not flushed, as in a power cut."""
+        self.storage.crash()
+        self.read = None
+        facts = facts_of(self.storage)
+        self.note(f"finds on its disk: {facts['term']}, {facts['vote']}, {facts['log']}")
+
     def start_read(self) -> None:
         self.read = ReadRound(self.state, read_id=str(self.network.now))
         self._note_read(self.read)
@@ -88,13 +95,16 @@ class ScriptedNetwork(MemoryNetwork):
         """A round delivers the messages that are under way, but not those that they cause."""
         for _round in range(rounds):
             for _message in range(len(self._under_way)):
-                arrives_at, envelope = self._under_way.popleft()
-                self.now = max(self.now, arrives_at)
-                if self.is_connected(envelope.sender, envelope.recipient):
-                    self._note(envelope)
-                    self.nodes[envelope.recipient].receive(envelope)
-                else:
-                    self._note(envelope, " is lost")
+                self.deliver_next()
+
+    def deliver_next(self) -> None:
+        arrives_at, envelope = self._under_way.popleft()
+        self.now = max(self.now, arrives_at)
+        if self.is_connected(envelope.sender, envelope.recipient):
+            self._note(envelope)
+            self.nodes[envelope.recipient].receive(envelope)
+        else:
+            self._note(envelope, " is lost")
 
     def drop(self) -> None:
         while self._under_way:
@@ -140,6 +150,8 @@ class Scenario:
                 self.network.deliver()
             case ["deliver", rounds, "round" | "rounds"]:
                 self.network.deliver(int(rounds))
+            case ["deliver", "1", "message"]:
+                self.network.deliver_next()
             case ["drop"]:
                 self.network.drop()
             case ["cut", *node_ids]:
@@ -163,6 +175,8 @@ class Scenario:
                 self.network.now = max(self.network.now, next_deadline(node.state))
                 self.network.lines.append(f"at {self.network.now:.2f} s")
                 node.tick()
+            case ["restart"]:
+                node.restart()
             case ["read"]:
                 node.start_read()
             case _:

@@ -5,12 +5,20 @@ from pathlib import Path
 
 import pytest
 
-from ...simulation.planted import BUGS, planted
+from raft_config.core.effects import must_be_durable
+from raft_config.core.roles import accept_leader
+
+from ...simulation.planted import BUGS, Bug, planted
 from ..recording import compare_or_rewrite
 from .scenario import VIOLATION, play
 
 FOLDER = Path(__file__).parent
 TRANSCRIPTS = sorted(FOLDER.glob("*.txt"))
+ALL_BUGS = [
+    *BUGS,
+    Bug("nothing is flushed", must_be_durable, "return (", "return False and ("),
+    Bug("a stale leader is followed", accept_leader, "return False\n", "return True\n"),
+]
 
 
 @pytest.mark.parametrize("path", TRANSCRIPTS, ids=lambda path: path.stem)
@@ -24,6 +32,9 @@ def test_core_does_what_the_transcript_says(path, request):
     ("bug_name", "transcript", "wrong_text"),
     [
         ("a second vote in one term", "split_vote", "Both a and b lead term 1"),
+        ("nothing is flushed", "restart", "c: leader"),
+        ("vote without the up-to-date check", "vote_refused", "a: leader"),
+        ("a stale leader is followed", "stale_leader", "AppendEntriesResponse(term 2, match 1)"),
         ("a pre-vote changes the term", "pre_vote", "PreVoteResponse(term 1, granted)"),
         ("up-to-date compares length before term", "diverged_log", "c: leader"),
         ("commit by counting an older term (figure 8)", "figure_8_overwritten", "S1: commit 2"),
@@ -38,7 +49,7 @@ def test_core_does_what_the_transcript_says(path, request):
 )
 def test_planted_bug_shows_in_the_diff(bug_name, transcript, wrong_text):
     recorded = (FOLDER / f"{transcript}.txt").read_text("utf-8")
-    (bug,) = [bug for bug in BUGS if bug.name == bug_name]
+    (bug,) = [bug for bug in ALL_BUGS if bug.name == bug_name]
     with planted(bug):
         now = play(recorded)
     assert wrong_text in now
