@@ -192,6 +192,27 @@ def _nobody_watches_on():
 
 
 @pytest.fixture
+def set_raft_config(settings):
+    """A function that replaces RAFT_CONFIG until the test ends. Call it as you would `dict`."""
+
+    def replace(mapping=(), /, **keys):
+        settings.RAFT_CONFIG = dict(mapping, **keys)
+
+    return replace
+
+
+@pytest.fixture
+def update_raft_config(settings):
+    """Like `set_raft_config`, but the keys that are not given keep their values."""
+
+    def update(mapping=(), /, **keys):
+        current = getattr(settings, "RAFT_CONFIG", {})
+        settings.RAFT_CONFIG = current | dict(mapping, **keys)
+
+    return update
+
+
+@pytest.fixture
 def node(transactional_db):
     """A cluster of one that leads already."""
     from raft_config.node.node import get_node  # noqa: PLC0415 - before Django is set up it cannot be
