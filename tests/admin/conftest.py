@@ -41,12 +41,12 @@ SETTINGS = {
 
 
 @pytest.fixture(autouse=True)
-def configured(settings, tmp_path, transactional_db):
-    settings.RAFT_CONFIG = {
-        "SETTINGS": SETTINGS,
-        "VERSION_FILE": str(tmp_path / "version"),
-        "ENCRYPTION_KEYS": ["for the tests only, and long enough for that"],
-    }
+def configured(set_raft_config, tmp_path, transactional_db):
+    set_raft_config(
+        SETTINGS=SETTINGS,
+        VERSION_FILE=str(tmp_path / "version"),
+        ENCRYPTION_KEYS=["for the tests only, and long enough for that"],
+    )
     create_group_permissions(apps.get_app_config("raft_config"), apps)
 
 

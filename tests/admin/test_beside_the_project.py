@@ -26,10 +26,10 @@ PAGES = (LIST, LIMIT, HISTORY, SCHEDULES, REQUESTS, "/admin/raft_config/node/")
 
 
 @pytest.fixture
-def plan(settings):
+def plan(update_raft_config):
     """The site has a change, a request and a plan, whose number this is."""
     declared = {**SETTINGS, "PRICE": Setting(10, approval=True)}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    update_raft_config(SETTINGS=declared)
     create_group_permissions(apps.get_app_config("raft_config"))
     with pytest.raises(AwaitingApprovalError):
         config.set("PRICE", 12, user=User.objects.create_user("bob"), comment="Costs rose")

@@ -70,8 +70,8 @@ def test_undo_names_the_default_and_an_end_that_it_prevents(editor, elsewhere):
 
 
 @pytest.mark.parametrize("is_web_driven", [True, False])
-def test_time_is_not_promised_if_nothing_drives_the_node(editor, settings, is_web_driven):
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "STANDBY_DRIVER": is_web_driven}
+def test_time_is_not_promised_if_nothing_drives_the_node(editor, update_raft_config, is_web_driven):
+    update_raft_config(STANDBY_DRIVER=is_web_driven)
     page = text_of(editor.send(LIMIT, LIMIT="8", apply_at=moment(hours=1)))
     assert ("Start raft_node" in page) != is_web_driven
 
@@ -114,9 +114,9 @@ def test_review_of_a_reset_shows_the_conditions_that_it_removes(editor):
 
 
 @pytest.mark.slow
-def test_conditions_of_a_former_type_do_not_break_the_review(editor, settings):
+def test_conditions_of_a_former_type_do_not_break_the_review(editor, update_raft_config):
     config.LIMIT = Conditional(10, {"staff": 50})
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"LIMIT": Setting("few")}}
+    update_raft_config(SETTINGS={"LIMIT": Setting("few")})
     # The form shows the stored rule, so that it is not lost, and now reads its value as a string.
     assert "Added staff: 50 Edited everybody else: few → to many" in review(editor, LIMIT="many")
 

@@ -21,10 +21,10 @@ Size = enum.Enum("Size", {"SMALL": "s", "LARGE": "l"})
 
 
 @pytest.fixture
-def declare(settings):
+def declare(update_raft_config):
     def declare(setting):
         declared = {"KEY": setting, "LIMIT": Setting(10)}
-        settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+        update_raft_config(SETTINGS=declared)
 
     return declare
 
@@ -168,8 +168,10 @@ def test_an_editor_of_one_group_sees_a_list_but_not_what_may_have_been_a_passwor
 
 @pytest.mark.slow
 @pytest.mark.parametrize("default", ["", "Health\nOther"])
-def test_a_string_that_is_declared_as_in_constance_takes_several_lines(editor, settings, default):
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"KEY": (default, "One per line")}}
+def test_a_string_that_is_declared_as_in_constance_takes_several_lines(
+    editor, update_raft_config, default
+):
+    update_raft_config(SETTINGS={"KEY": (default, "One per line")})
     for url in (OWN_PAGE, LIST):
         assert '<textarea name="value-KEY"' in markup_of(editor.get(url))
 
@@ -186,16 +188,16 @@ def test_a_string_that_is_declared_as_in_constance_takes_several_lines(editor, s
     ],
 )
 def test_such_a_string_is_saved_without_the_line_breaks_around_it(
-    editor, settings, url, typed, stored
+    editor, update_raft_config, url, typed, stored
 ):
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"KEY": ("", "Who gets the mail")}}
+    update_raft_config(SETTINGS={"KEY": ("", "Who gets the mail")})
     editor.send(url, KEY=typed)
     assert stored == config.KEY
 
 
 @pytest.mark.slow
-def test_such_a_string_keeps_its_line_break_while_nobody_edits_it(editor, settings):
+def test_such_a_string_keeps_its_line_break_while_nobody_edits_it(editor, update_raft_config):
     declared = {"KEY": ("Regards\n", "Ends a mail"), "LIMIT": Setting(10)}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    update_raft_config(SETTINGS=declared)
     editor.send(LIST, KEY="Regards\r\n", LIMIT="11")
     assert (config.KEY, config.LIMIT) == ("Regards\n", 11)

@@ -111,11 +111,8 @@ def test_choice_can_be_made_in_the_editor_too(editor, elsewhere):
     assert config.LIMIT == 31
 
 
-def test_conflict_about_a_secret_tells_neither(editor, settings, elsewhere):
-    settings.RAFT_CONFIG = {
-        **settings.RAFT_CONFIG,
-        "SETTINGS": {"KEY": Setting("", secret=True)},
-    }
+def test_conflict_about_a_secret_tells_neither(editor, update_raft_config, elsewhere):
+    update_raft_config(SETTINGS={"KEY": Setting("", secret=True)})
     url = f"{EDIT}?name=KEY"
     data = editor.form(url)
     elsewhere(KEY="their secret")
@@ -127,15 +124,17 @@ def test_conflict_about_a_secret_tells_neither(editor, settings, elsewhere):
 
 
 @pytest.mark.slow
-def test_conflict_with_the_release_before_a_rename_offers_the_choice(editor, elsewhere, settings):
+def test_conflict_with_the_release_before_a_rename_offers_the_choice(
+    editor, elsewhere, settings, set_raft_config
+):
     elsewhere(LIMIT=11)
     before = settings.RAFT_CONFIG
     renamed = before | {"SETTINGS": {"CAP": Setting(10, renamed_from="LIMIT")}}
     settings.RAFT_CONFIG, url = renamed, f"{EDIT}?name=CAP"
     data = editor.form(url)
-    settings.RAFT_CONFIG = before
+    set_raft_config(before)
     elsewhere(LIMIT=12)
-    settings.RAFT_CONFIG = renamed
+    set_raft_config(renamed)
     page = editor.post(url, changed(data, value__CAP="13"), status=409)
     assert "Somebody else has changed CAP in the meantime." in text_of(page)
     editor.send_again(page, choice__CAP="mine")

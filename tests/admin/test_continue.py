@@ -44,10 +44,10 @@ TYPED = {
 
 
 @pytest.fixture
-def arguments(settings, editor, monkeypatch):
+def arguments(update_raft_config, editor, monkeypatch):
     """Give each page something to act on, and return the arguments of the routes."""
     more = {"PRICE": Setting(10, approval=True), "CARDS": Setting(default=True)}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": SETTINGS | more}
+    update_raft_config(SETTINGS=SETTINGS | more)
     index = config.set("SITE_NAME", "Market")
     config.switch_off("CARDS")
     sale = config.set("LIMIT", 25, expires_at=timezone.now() + timedelta(hours=2))

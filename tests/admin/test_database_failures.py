@@ -61,8 +61,8 @@ def test_the_page_shows_rules_and_times(editor):
     assert "From" in page
 
 
-def test_the_page_carries_a_secret_without_showing_it(editor, settings):
-    settings.RAFT_CONFIG = settings.RAFT_CONFIG | {"SETTINGS": {"KEY": Setting("", secret=True)}}
+def test_the_page_carries_a_secret_without_showing_it(editor, update_raft_config):
+    update_raft_config(SETTINGS={"KEY": Setting("", secret=True)})
     url = f"{EDIT}?name=KEY"
     form = changed(editor.form(url), KEY="hunter2")
     with our_tables_fail():

@@ -58,10 +58,10 @@ ALL = f"{EDIT}?group=All"
 
 
 @pytest.fixture
-def declare(settings):
+def declare(update_raft_config):
     def declare(declarations):
         given = {"SETTINGS": declarations, "FIELDS": FIELDS, "FIELDSETS": {"All": [*declarations]}}
-        settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, **given}
+        update_raft_config(given)
         assert problems() == []
 
     return declare
@@ -95,12 +95,12 @@ def test_number_with_a_default_can_be_none(declare, editor, declaration):
         config.reset("QUOTA")
 
 
-def test_other_numbers_cannot_be_none_and_other_unions_are_refused(declare, settings):
+def test_other_numbers_cannot_be_none_and_other_unions_are_refused(declare, set_raft_config):
     declare({"A": Setting(1), "B": Setting(1, type=forms.IntegerField)})
     for name in "AB":
         with pytest.raises(ValidationError):
             config.set(name, None)
-    settings.RAFT_CONFIG = {"SETTINGS": {"A": Setting(1, type=int | str)}}
+    set_raft_config(SETTINGS={"A": Setting(1, type=int | str)})
     assert "has the type int | str, which is unknown" in str(*problems())
 
 

@@ -70,10 +70,10 @@ def test_own_page_tells_the_last_changes_and_how_code_reads_it(editor, elsewhere
 
 
 @pytest.mark.slow
-def test_own_page_says_why_a_stored_value_does_not_apply(editor, settings, elsewhere):
+def test_own_page_says_why_a_stored_value_does_not_apply(editor, update_raft_config, elsewhere):
     elsewhere(LIMIT=20)
     declared = {"LIMIT": Setting("a@example.com", type="email")}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    update_raft_config(SETTINGS=declared)
     for url in (LIMIT, LIST):
         assert "The default applies, because the value was stored as" in editor.text(url)
 
@@ -143,9 +143,9 @@ def test_comment_or_time_without_a_change_is_not_ignored(editor, typed, expected
 
 
 @pytest.mark.slow
-def test_group_of_a_thousand_settings_can_be_saved(editor, settings):
+def test_group_of_a_thousand_settings_can_be_saved(editor, update_raft_config):
     declared = {f"S{number:04}": Setting(number, group="Big") for number in range(1000)}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    update_raft_config(SETTINGS=declared)
     proposals.propose(dict.fromkeys(declared, 2000))
     editor.send(f"{EDIT}?group=Big&page=10", **{"value-S0999": "3000"})
     assert (config.S0998, config.S0999) == (2000, 3000)
@@ -156,10 +156,10 @@ LONG_TEXT = ["django.forms.CharField", {"widget": "django.forms.Textarea"}]
 
 @pytest.mark.parametrize("stored", ["one\ntwo", "one\r\ntwo", "  one\n\n", "\none"])
 @pytest.mark.parametrize("kind", ["text", pytest.param("lines", marks=pytest.mark.slow)])
-def test_text_that_nobody_touched_is_not_saved(editor, settings, kind, stored):
+def test_text_that_nobody_touched_is_not_saved(editor, update_raft_config, kind, stored):
     declared = {"LINES": Setting("", type=kind, group="Orders"), "LIMIT": SETTINGS["LIMIT"]}
     fields = {"lines": LONG_TEXT}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared, "FIELDS": fields}
+    update_raft_config(SETTINGS=declared, FIELDS=fields)
     config.LINES = stored
     before = config.LINES
     data = editor.form(ORDERS)
@@ -172,13 +172,12 @@ def test_text_that_nobody_touched_is_not_saved(editor, settings, kind, stored):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("kind", ["text", "lines"])
-def test_lines_are_stored_as_they_were_typed(editor, settings, kind):
+def test_lines_are_stored_as_they_were_typed(editor, update_raft_config, kind):
     declared = {"LINES": Setting("", type=kind)}
-    settings.RAFT_CONFIG = {
-        **settings.RAFT_CONFIG,
-        "SETTINGS": declared,
-        "FIELDS": {"lines": LONG_TEXT},
-    }
+    update_raft_config(
+        SETTINGS=declared,
+        FIELDS={"lines": LONG_TEXT},
+    )
     editor.send(f"{EDIT}?name=LINES", **{"value-LINES": "one\r\ntwo\r\nthree"})
     assert config.LINES == "one\ntwo\nthree"
 
@@ -198,12 +197,14 @@ def test_setting_changed_elsewhere_and_not_here_is_not_sent_back(editor, elsewhe
 
 
 @pytest.mark.slow
-def test_times_are_those_of_the_place_in_a_project_without_time_zones(editor, settings):
+def test_times_are_those_of_the_place_in_a_project_without_time_zones(
+    editor, settings, update_raft_config
+):
     settings.USE_TZ = False
     settings.TIME_ZONE = "Asia/Tokyo"
     tokyo = ZoneInfo("Asia/Tokyo")
     declared = {"LIMIT": Setting(10), "SINCE": Setting(datetime(2026, 1, 1, 9, tzinfo=tokyo))}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    update_raft_config(SETTINGS=declared)
     both = f"{EDIT}?group="
     assert editor.form(both)["value-SINCE"] == "2026-01-01T09:00:00"
     editor.send(both, LIMIT="30")
@@ -217,10 +218,12 @@ def test_times_are_those_of_the_place_in_a_project_without_time_zones(editor, se
 
 @pytest.mark.slow
 @pytest.mark.parametrize("hour", [6, 7])
-def test_time_in_the_hour_that_comes_twice_does_not_block_the_others(editor, settings, hour):
+def test_time_in_the_hour_that_comes_twice_does_not_block_the_others(
+    editor, settings, update_raft_config, hour
+):
     at = datetime(2024, 11, 3, hour, 30, tzinfo=ZoneInfo("UTC"))
     orders = {**SETTINGS, "OPENED": Setting(at, group="Orders")}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": orders}
+    update_raft_config(SETTINGS=orders)
     settings.TIME_ZONE = "America/Chicago"
     editor.send(ORDERS, LIMIT="30")
     assert (config.LIMIT, config.source("OPENED")) == (30, "default")
@@ -246,13 +249,15 @@ def test_other_values_of_the_same_page_are_another_request(editor, failing):
 
 
 @pytest.mark.slow
-def test_stored_value_that_became_invalid_does_not_block_the_others(editor, settings, elsewhere):
+def test_stored_value_that_became_invalid_does_not_block_the_others(
+    editor, update_raft_config, elsewhere
+):
     elsewhere(SITE_NAME="many")
     declared = {
         "SITE_NAME": Setting(1, group="Look"),
         "NOTE": Setting("", group="Look"),
     }
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    update_raft_config(SETTINGS=declared)
     editor.send(LOOK, NOTE="B")
     assert config.NOTE == "B"
 
@@ -267,13 +272,13 @@ def test_stored_value_that_became_invalid_does_not_block_the_others(editor, sett
     ],
 )
 def test_choice_that_a_browser_could_not_show_is_not_made_for_anybody(
-    editor, settings, setting, before
+    editor, update_raft_config, setting, before
 ):
     """Of a list in which nothing is chosen it sends the first option, and black for no colour."""
     orders = {**SETTINGS, "PICKED": Setting(before, type="str", group="Orders")}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": orders}
+    update_raft_config(SETTINGS=orders)
     config.set("PICKED", before)
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {**orders, "PICKED": setting}}
+    update_raft_config(SETTINGS={**orders, "PICKED": setting})
     assert 'type="color"' not in editor.get(ORDERS).content.decode()
     editor.send(ORDERS, LIMIT="30")
     assert config.LIMIT == 30
@@ -282,12 +287,12 @@ def test_choice_that_a_browser_could_not_show_is_not_made_for_anybody(
 
 @pytest.mark.slow
 def test_one_of_several_choices_that_is_offered_no_more_stays_until_it_is_taken_away(
-    editor, settings
+    editor, update_raft_config
 ):
     def declare(*keys):
         sizes = Setting(["s"], group="Orders", choices=[(key, key) for key in keys])
         declared = {**SETTINGS, "SIZES": sizes}
-        settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+        update_raft_config(SETTINGS=declared)
 
     declare("s", "m")
     config.set("SIZES", ["s", "m"])
@@ -303,19 +308,21 @@ def test_one_of_several_choices_that_is_offered_no_more_stays_until_it_is_taken_
 
 
 @pytest.mark.slow
-def test_setting_that_the_page_did_not_show_is_left_alone(editor, settings):
+def test_setting_that_the_page_did_not_show_is_left_alone(editor, update_raft_config):
     data = changed(editor.form(ORDERS), LIMIT="30")
     added = {**SETTINGS, "NEW": Setting(default=True, group="Orders")}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": added}
+    update_raft_config(SETTINGS=added)
     editor.post(ORDERS, data)
     assert [change.name for change in history.changes()] == ["LIMIT"]
 
 
 @pytest.mark.slow
-def test_setting_that_is_stored_under_a_former_name_is_edited(editor, settings, elsewhere):
+def test_setting_that_is_stored_under_a_former_name_is_edited(
+    editor, update_raft_config, elsewhere
+):
     elsewhere(LIMIT=20)
     declared = {"MAXIMUM": Setting(10, renamed_from="LIMIT")}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    update_raft_config(SETTINGS=declared)
     url = f"{EDIT}?name=MAXIMUM"
     assert editor.form(url)["value-MAXIMUM"] == "20"
     editor.send(url, **{"value-MAXIMUM": "30"})
@@ -399,10 +406,12 @@ def test_preview_of_a_wrong_value_marks_it(editor):
 
 
 @pytest.mark.slow
-def test_default_that_a_deployment_changes_while_the_page_is_open_is_not_saved(editor, settings):
+def test_default_that_a_deployment_changes_while_the_page_is_open_is_not_saved(
+    editor, update_raft_config
+):
     data = changed(editor.form(LIST), SITE_NAME="Bakery")
     declared = {**SETTINGS, "LIMIT": Setting(99), "OPEN": Setting(default=False)}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    update_raft_config(SETTINGS=declared)
     editor.post(LIST, data)
     assert [change.name for change in history.changes()] == ["SITE_NAME"]
 
@@ -444,12 +453,12 @@ def test_save_is_logged_once_and_leads_back_to_its_row_with_a_link_to_undo_it(ed
     assert f'<a class="raft-undo" href="{HISTORY}' in message.message
 
 
-def test_refusal_that_names_no_setting_has_no_label(editor, settings):
+def test_refusal_that_names_no_setting_has_no_label(editor, update_raft_config):
     def refuse(_values):
         raise ValidationError("Not today.")
 
     index = config.set("LIMIT", 20)
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "CLEAN": refuse}
+    update_raft_config(CLEAN=refuse)
     for page, typed in ((LIMIT, {"value-LIMIT": "30"}), (f"{HISTORY}{index}/revert/", {})):
         text = text_of(editor.client.post(page, editor.form(page) | typed))
         assert "Not today." in text

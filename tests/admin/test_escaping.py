@@ -45,12 +45,12 @@ def pages_about_plans(editor, value):
 
 
 @pytest.fixture
-def declare(settings):
+def declare(settings, update_raft_config):
     settings.TIME_ZONE = "UTC"
 
     def declare(**options):
         declared = {"KEY": Setting("none", **options)}
-        settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+        update_raft_config(SETTINGS=declared)
 
     return declare
 

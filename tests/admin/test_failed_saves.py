@@ -139,14 +139,15 @@ def test_later_refusal_does_not_say_that_an_earlier_attempt_stored_nothing(edito
 
 
 @pytest.mark.slow
-def test_without_its_peers_the_page_says_so_at_once_and_keeps_everything(editor, settings, failing):
-    settings.RAFT_CONFIG = {
-        **settings.RAFT_CONFIG,
-        "NODE_ID": "a",
-        "PEERS": {node_id: f"http://127.0.0.1:9/{node_id}" for node_id in "abc"},
-        "SECRETS": ["for the tests only, and long enough for that"],
-        "WRITE_TIMEOUT_SECONDS": 0.3,
-    }
+def test_without_its_peers_the_page_says_so_at_once_and_keeps_everything(
+    editor, update_raft_config, failing
+):
+    update_raft_config(
+        NODE_ID="a",
+        PEERS={node_id: f"http://127.0.0.1:9/{node_id}" for node_id in "abc"},
+        SECRETS=["for the tests only, and long enough for that"],
+        WRITE_TIMEOUT_SECONDS=0.3,
+    )
     editor.send(LOOK, status=503, SITE_NAME="A")  # the node is set up, and waits in vain
     failing.calls.clear()
     page = editor.send(LOOK, status=503, SITE_NAME="B", NOTE="kept")
@@ -166,12 +167,14 @@ def test_error_of_one_setting_stands_at_its_field(editor, failing):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("button", ["_save", "_preview"])
-def test_settings_that_do_not_fit_together_are_reported_before_a_save(editor, settings, button):
+def test_settings_that_do_not_fit_together_are_reported_before_a_save(
+    editor, update_raft_config, button
+):
     def clean(values):
         if values["LIMIT"] > 20 and not values["OPEN"]:
             raise ValidationError({"LIMIT": "Too many while closed."})
 
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "CLEAN": clean}
+    update_raft_config(CLEAN=clean)
     page = editor.send(ORDERS, status=200, LIMIT="30", OPEN=None, **{button: "x"})
     assert "Too many while closed." in text_of(page)
     assert read_form(page.content.decode())["value-LIMIT"] == "30"

@@ -21,11 +21,10 @@ KEY = "value-LOGO"
 
 
 @pytest.fixture(autouse=True)
-def _settings(settings, configured):
-    settings.RAFT_CONFIG = {
-        **settings.RAFT_CONFIG,
-        "SETTINGS": {"LOGO": Setting(None, "On each page", type="image"), "LIMIT": Setting(10)},
-    }
+def _settings(update_raft_config, configured):
+    update_raft_config(
+        SETTINGS={"LOGO": Setting(None, "On each page", type="image"), "LIMIT": Setting(10)}
+    )
 
 
 def chosen(content, name="logo.png"):
@@ -114,11 +113,11 @@ def test_picture_that_is_uploaded_again_after_undo_has_a_whole_row(editor):
 
 
 @pytest.fixture
-def large_files(editor, settings):
+def large_files(editor, settings, update_raft_config):
     """A form with two uploads that Django accepts as files, but not as text."""
     declared = {name: Setting(None, type="file") for name in ("TERMS", "PRICES")}
     declared["LIMIT"] = Setting(10)
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    update_raft_config(SETTINGS=declared)
     settings.DATA_UPLOAD_MAX_MEMORY_SIZE = 100_000
     return editor.form(LIST) | {
         "value-TERMS": chosen(b"t" * 40_000, "terms.txt"),
@@ -175,9 +174,9 @@ def test_temporary_picture_can_be_extended_replaced_and_ended(editor):
     assert (config.LOGO.name, config.LOGO.read()) == ("old.gif", GIF)
 
 
-def test_folded_row_shows_a_picture_but_no_link(editor, settings):
+def test_folded_row_shows_a_picture_but_no_link(editor, update_raft_config):
     declared = {"LOGO": Setting(None, type="image"), "TERMS": Setting(None, type="file")}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    update_raft_config(SETTINGS=declared)
     config.update({"LOGO": upload(PNG), "TERMS": SimpleUploadedFile("terms.txt", b"Be kind")})
     page = editor.get(LIST).content.decode()
     logo, terms = re.findall(r"<summary.*?</summary>", page)

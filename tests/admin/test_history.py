@@ -147,10 +147,10 @@ def test_filter_that_makes_no_sense_is_a_clear_400(editor, elsewhere):
 
 
 def test_setting_that_is_not_declared_any_more_is_shown_to_full_viewers(
-    editor, settings, elsewhere
+    editor, update_raft_config, elsewhere
 ):
     index = elsewhere(LIMIT=20)
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"NEW": Setting(1)}}
+    update_raft_config(SETTINGS={"NEW": Setting(1)})
     assert entries(editor) == [index]
     assert "LIMIT : There is no such setting." in editor.text(revert(index))
 
@@ -352,7 +352,9 @@ def test_revert_without_a_quorum_says_so_and_keeps_the_comment(editor, elsewhere
     assert len({others["request_id"] for _, others in failing.calls[-2:]}) == 1
 
 
-def test_value_that_is_not_valid_any_more_is_refused_with_its_reason(editor, settings, elsewhere):
+def test_value_that_is_not_valid_any_more_is_refused_with_its_reason(
+    editor, update_raft_config, elsewhere
+):
     elsewhere(LIMIT=20)
     index = elsewhere(LIMIT=30)
 
@@ -361,18 +363,20 @@ def test_value_that_is_not_valid_any_more_is_refused_with_its_reason(editor, set
             raise ValidationError("Not 20 any more.")
 
     declared = {"LIMIT": Setting(10, validators=(refuse,))}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    update_raft_config(SETTINGS=declared)
     page = editor.send(revert(index), status=200)
     assert "LIMIT: Not 20 any more." in text_of(page)
     assert config.LIMIT == 30
 
 
 @pytest.mark.slow
-def test_value_that_cannot_be_read_any_more_is_left_as_it_is(editor, settings, elsewhere):
+def test_value_that_cannot_be_read_any_more_is_left_as_it_is(
+    editor, settings, update_raft_config, elsewhere
+):
     elsewhere(SITE_NAME="Bakery", LIMIT=20)
     index = elsewhere(SITE_NAME="Dairy", LIMIT=30)
     declared = {"SITE_NAME": Setting(1), "LIMIT": Setting(10)}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    update_raft_config(SETTINGS=declared)
     page = editor.get(revert(index))
     assert "The earlier value was stored as" in text_of(page)
     settings.LANGUAGE_CODE = "de"
@@ -382,10 +386,10 @@ def test_value_that_cannot_be_read_any_more_is_left_as_it_is(editor, settings, e
 
 
 @pytest.mark.slow
-def test_what_can_only_be_left_as_it_is_is_not_called_done(editor, settings, elsewhere):
+def test_what_can_only_be_left_as_it_is_is_not_called_done(editor, update_raft_config, elsewhere):
     elsewhere(SITE_NAME="Bakery")
     index = elsewhere(SITE_NAME="Dairy")
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"SITE_NAME": Setting(1)}}
+    update_raft_config(SETTINGS={"SITE_NAME": Setting(1)})
     page = editor.text(revert(index))
     assert "Not changed:" in page
     assert "the settings already have these values" not in page
@@ -443,9 +447,11 @@ def test_point_before_the_history_is_a_clear_410(editor, elsewhere, monkeypatch,
     assert "This is older than the history." in page
 
 
-def test_secret_stays_masked_on_every_page_and_can_be_put_back(editor, settings, elsewhere):
+def test_secret_stays_masked_on_every_page_and_can_be_put_back(
+    editor, update_raft_config, elsewhere
+):
     declared = {"KEY": Setting("", secret=True)}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    update_raft_config(SETTINGS=declared)
     first = elsewhere(KEY="first secret")
     second = elsewhere(KEY="second secret")
     for url in (HISTORY, f"{DIFF}?from={first}&to={second}", revert(second), restore(first)):
@@ -456,13 +462,15 @@ def test_secret_stays_masked_on_every_page_and_can_be_put_back(editor, settings,
     assert config.KEY == "first secret"
 
 
-def test_search_finds_a_masked_value_by_its_name_and_a_plain_one_by_its_stored_text(settings):
+def test_search_finds_a_masked_value_by_its_name_and_a_plain_one_by_its_stored_text(
+    update_raft_config,
+):
     declared = {
         "LIMIT": Setting(10),
         "OPEN": Setting(default=False),
         "KEY": Setting("", secret=True),
     }
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    update_raft_config(SETTINGS=declared)
     config.update({"OPEN": True, "KEY": "true"})
 
     def left(text):

@@ -77,14 +77,14 @@ def test_no_file_and_a_large_one_are_refused_with_advice(editor, monkeypatch):
     assert "manage.py raft_config import" in text_of(page)
 
 
-def test_import_touches_only_what_one_may_change(staff, elsewhere, settings, monkeypatch):
+def test_import_touches_only_what_one_may_change(staff, elsewhere, update_raft_config, monkeypatch):
     monkeypatch.setenv("TEST_PINNED", "77")
     declared = {
         **SETTINGS,
         "KEY": Setting("", secret=True, group="Orders"),
         "PINNED": Setting(1, env="TEST_PINNED", group="Look"),
     }
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    update_raft_config(SETTINGS=declared)
     elsewhere(KEY="s3cret", LIMIT=20)
     changer = staff("change_group_look", "view_group_orders")
     pages = [
@@ -104,9 +104,9 @@ def test_import_touches_only_what_one_may_change(staff, elsewhere, settings, mon
     assert (config.SITE_NAME, config.LIMIT) == ("B", 20)
 
 
-def test_export_has_what_one_may_see_and_no_secrets(editor, staff, elsewhere, settings):
+def test_export_has_what_one_may_see_and_no_secrets(editor, staff, elsewhere, update_raft_config):
     declared = {**SETTINGS, "KEY": Setting("", secret=True)}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    update_raft_config(SETTINGS=declared)
     elsewhere(KEY="s3cret", LIMIT=20, SITE_NAME="Bakery")
     assert json.loads(editor.get(EXPORT).content)["settings"].keys() == {"LIMIT", "SITE_NAME"}
     viewer = staff("view_group_look")

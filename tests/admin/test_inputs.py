@@ -42,10 +42,10 @@ class Numbers(forms.JSONField):
 
 
 @pytest.fixture
-def declare(settings):
+def declare(update_raft_config):
     def declare(setting):
         declared = {"KEY": setting, "LIMIT": Setting(10)}
-        settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+        update_raft_config(SETTINGS=declared)
 
     return declare
 

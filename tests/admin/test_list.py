@@ -92,13 +92,13 @@ def test_settings_stand_in_their_groups_in_order_of_declaration(editor):
 
 
 @pytest.mark.slow
-def test_group_that_is_declared_in_parts_comes_together(editor, settings):
+def test_group_that_is_declared_in_parts_comes_together(editor, update_raft_config):
     parts = {
         "A": Setting(1, group="One"),
         "B": Setting(1, group="Two"),
         "C": Setting(1, group="One"),
     }
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": parts}
+    update_raft_config(SETTINGS=parts)
     assert names(editor) == ["A", "C", "B"]
 
 
@@ -121,13 +121,13 @@ def test_reset_and_undo_are_on_the_settings_page_and_not_in_its_row(editor, else
 
 
 @pytest.mark.slow
-def test_label_replaces_the_name_in_code_which_the_search_still_finds(editor, settings):
+def test_label_replaces_the_name_in_code_which_the_search_still_finds(editor, update_raft_config):
     declared = {
         "MAX_QTY": Setting(1, label="Basket size"),
         "CHAT": Setting(default=True, label="Enabled"),
         "MAIL": Setting(default=True, label="Enabled"),
     }
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    update_raft_config(SETTINGS=declared)
     assert names(editor) == ["Basket size", "Enabled (CHAT)", "Enabled (MAIL)"]
     assert "MAX_QTY" not in editor.text(LIST)
     assert names(editor, "?q=max_qty") == ["Basket size"]
@@ -143,22 +143,24 @@ def test_reset_setting_still_tells_who_reset_it(editor, elsewhere):
     assert "carol" in row
 
 
-def test_value_from_the_environment_is_shown_with_its_source(editor, settings, monkeypatch):
+def test_value_from_the_environment_is_shown_with_its_source(
+    editor, update_raft_config, monkeypatch
+):
     pinned = {"PINNED": Setting(1, env="TEST_PINNED")}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": pinned}
+    update_raft_config(SETTINGS=pinned)
     monkeypatch.setenv("TEST_PINNED", "77")
     row = rows(editor.get(LIST))["PINNED"]
     assert ">77<" in row
     assert "set by TEST_PINNED" in row
 
 
-def test_row_tells_the_limits_of_a_number(editor, settings):
+def test_row_tells_the_limits_of_a_number(editor, update_raft_config):
     least, most = MinValueValidator(0), MaxValueValidator(100)
     declared = {
         "PERCENT": Setting(15, validators=[least, most]),
         "COUNT": Setting(1, validators=[least]),
     }
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    update_raft_config(SETTINGS=declared)
     found = rows(editor.get(LIST))
     assert "0 to 100" in found["PERCENT"]
     assert "at least 0" in found["COUNT"]
@@ -251,10 +253,12 @@ def test_search_without_a_find_in_the_group_offers_the_others(editor):
 
 
 @pytest.mark.long
-def test_every_page_takes_as_many_queries_for_100_settings_as_for_5(editor, settings, elsewhere):
+def test_every_page_takes_as_many_queries_for_100_settings_as_for_5(
+    editor, update_raft_config, elsewhere
+):
     def queries(count):
         declared = {f"S{number}": Setting(number, group="Big") for number in range(count)}
-        settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+        update_raft_config(SETTINGS=declared)
         index = elsewhere(**dict.fromkeys(declared, 1000 + count))
         revert = f"{HISTORY}{index}/revert/"
         urls = (LIST, f"{EDIT}?group=Big", HISTORY, revert, SCHEDULES)
@@ -270,9 +274,9 @@ def test_every_page_takes_as_many_queries_for_100_settings_as_for_5(editor, sett
 
 
 @pytest.mark.long
-def test_long_list_comes_in_pages_that_keep_the_filters(editor, settings):
+def test_long_list_comes_in_pages_that_keep_the_filters(editor, update_raft_config):
     declared = {f"S{number:04}": Setting(number, "A number", group="Big") for number in range(5000)}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    update_raft_config(SETTINGS=declared)
     page = editor.get(f"{LIST}?q=number&page=50")
     assert list(rows(page)) == [f"S{number}" for number in range(4900, 5000)]
     assert len(page.content) < 180_000
@@ -324,8 +328,8 @@ def test_no_page_has_inline_script_or_style(editor):
     assert "<style" not in page
 
 
-def test_project_without_settings_sees_how_to_declare_them(editor, settings):
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {}}
+def test_project_without_settings_sees_how_to_declare_them(editor, update_raft_config):
+    update_raft_config(SETTINGS={})
     assert "No settings are declared" in editor.text(LIST)
 
 
@@ -335,10 +339,10 @@ def test_default_keeps_its_lines(editor, elsewhere):
 
 
 @pytest.mark.slow
-def test_each_page_leads_to_the_next(editor, settings, monkeypatch):
+def test_each_page_leads_to_the_next(editor, update_raft_config, monkeypatch):
     monkeypatch.setattr("raft_config.admin.settings.page.PAGE_SIZE", 1)
     declared = {f"S{number}": Setting(number) for number in range(20)}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    update_raft_config(SETTINGS=declared)
     for url in (f"{LIST}?page=9", f"{LIST}edit/?group=&page=9"):
         assert 'page=10"' in editor.get(url).content.decode()
 
@@ -350,23 +354,25 @@ def test_line_ends_that_a_browser_rewrites_are_no_change(editor, elsewhere):
 
 
 @pytest.mark.slow
-def test_fieldsets_decide_the_order_in_the_list_and_in_a_group(editor, settings):
+def test_fieldsets_decide_the_order_in_the_list_and_in_a_group(editor, update_raft_config):
     declared = {name: Setting(1) for name in "ABCD"}
     fieldsets = {"Late": ("D", "C"), "Early": ("A",)}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared, "FIELDSETS": fieldsets}
+    update_raft_config(SETTINGS=declared, FIELDSETS=fieldsets)
     for url, names in ((LIST, "DCAB"), (f"{EDIT}?group=Late", "DC")):
         assert re.findall(r'name="value-(\w)"', markup_of(editor.get(url))) == list(names)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("language", ["en", "de"])
-def test_dates_and_times_have_one_format_and_no_day_is_a_bare_weekday(editor, settings, language):
+def test_dates_and_times_have_one_format_and_no_day_is_a_bare_weekday(
+    editor, settings, update_raft_config, language
+):
     declared = {
         "DAY": Setting(dt.date(2030, 12, 24), remove_after=dt.date(2020, 9, 30)),
         "OPENS": Setting(dt.time(19, 30)),
         "LIMIT": Setting(10),
     }
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    update_raft_config(SETTINGS=declared)
     settings.TIME_ZONE = "UTC"
     settings.LANGUAGE_CODE = language
     friday = dt.datetime(2024, 1, 5, 18, tzinfo=dt.timezone.utc)

@@ -40,8 +40,8 @@ def test_each_setting_gets_its_own_missing_names_and_users_are_not_revealed():
     assert missing_names(values, ada) == {"A": [plan]}
 
 
-def test_users_groups_and_attributes_of_one_name_are_told_apart(settings, admin_user):
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "CONTEXT": lambda _request: {"plan": None}}
+def test_users_groups_and_attributes_of_one_name_are_told_apart(update_raft_config, admin_user):
+    update_raft_config(CONTEXT=lambda _request: {"plan": None})
     Group.objects.create(name="sales")
     values = {"A": Conditional(0, {"user is sales": 1, "group is sales": 2, "plan is sales": 3})}
     assert missing_names(values, admin_user) == {

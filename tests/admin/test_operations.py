@@ -50,14 +50,14 @@ FAILURES = (
 
 
 @pytest.fixture
-def node(settings, tmp_path, transactional_db):
-    settings.RAFT_CONFIG = {
-        "NODE_ID": "a",
-        "PEERS": URLS,
-        "SECRETS": SECRETS,
-        "VERSION_FILE": str(tmp_path / "version"),
-        "WRITE_TIMEOUT_SECONDS": 0.05,
-    }
+def node(set_raft_config, tmp_path, transactional_db):
+    set_raft_config(
+        NODE_ID="a",
+        PEERS=URLS,
+        SECRETS=SECRETS,
+        VERSION_FILE=str(tmp_path / "version"),
+        WRITE_TIMEOUT_SECONDS=0.05,
+    )
     found = adopt(make_node(Peers()))
     yield found
     found.close()

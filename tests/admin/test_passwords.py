@@ -33,13 +33,13 @@ def password_field():
 
 
 @pytest.fixture(autouse=True)
-def stored_before_it_was_masked(configured, settings):
+def stored_before_it_was_masked(configured, settings, set_raft_config):
     base = {**settings.RAFT_CONFIG, "ENCRYPTION_KEYS": []}
-    settings.RAFT_CONFIG = {**base, "SETTINGS": {**SETTINGS, "KEY": Setting("")}}
+    set_raft_config(base, SETTINGS={**SETTINGS, "KEY": Setting("")})
     config.KEY = f"old-{PASSWORD}"
     config.KEY = Conditional(PASSWORD, {"superuser": f"other-{PASSWORD}"})
     masked = Setting("", type=password_field)
-    settings.RAFT_CONFIG = {**base, "SETTINGS": {**SETTINGS, "KEY": masked}}
+    set_raft_config(base, SETTINGS={**SETTINGS, "KEY": masked})
 
 
 def test_no_page_and_no_answer_of_the_api_has_it(editor):

@@ -117,11 +117,11 @@ def test_a_reading_is_not_saved_over_a_change_made_meanwhile(editor):
 
 @pytest.mark.parametrize("button", ["_offer", "_without_approval"])
 def test_a_correction_can_be_requested_or_made_in_an_emergency(
-    editor, settings, django_user_model, button
+    editor, update_raft_config, django_user_model, button
 ):
     plan(500, None, 9)
     declared = {**SETTINGS, "LIMIT": Setting(10, approval=True)}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    update_raft_config(SETTINGS=declared)
     question = editor.send(LIMIT, 200, LIMIT="5", expires_at=typed(2))
     assert f'name="{button}" value="correct"' in markup_of(question)
 

@@ -231,16 +231,13 @@ def test_a_second_click_on_the_undo_of_an_edit_is_answered_like_the_first(editor
 
 
 @pytest.mark.parametrize("others", [{}, {"LIMIT": 20}])
-def test_a_planned_rich_text_is_edited_with_its_widget(editor, settings, others):
+def test_a_planned_rich_text_is_edited_with_its_widget(editor, update_raft_config, others):
     class RichText(forms.Textarea):
         class Media:
             js = ("shop/rich.js",)
 
     about = Setting("", type=lambda: forms.CharField(widget=RichText))
-    settings.RAFT_CONFIG = {
-        **settings.RAFT_CONFIG,
-        "SETTINGS": {"ABOUT": about, "LIMIT": Setting(10)},
-    }
+    update_raft_config(SETTINGS={"ABOUT": about, "LIMIT": Setting(10)})
     url = f"{SCHEDULES}{config.update({'ABOUT': '<p>New</p>', **others}, apply_at=at(1))}/edit/"
     assert "shop/rich.js" in editor.get(url).content.decode()
 
@@ -387,10 +384,10 @@ def test_going_back_leaves_out_what_the_user_may_not_change(
 
 
 @pytest.mark.slow
-def test_a_sale_under_a_former_name_keeps_its_end_on_the_page(editor, settings):
+def test_a_sale_under_a_former_name_keeps_its_end_on_the_page(editor, update_raft_config):
     plan(20, None, 2)
     renamed = {"CAP": Setting(10, renamed_from="LIMIT")}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": renamed}
+    update_raft_config(SETTINGS=renamed)
 
     page = editor.get(f"{LIST}edit/?name=CAP")
 

@@ -58,13 +58,13 @@ READS = (
 
 
 @pytest.fixture
-def viewer(settings):
+def viewer(update_raft_config):
     """Not a superuser, because Django needs two more queries for anybody else's permissions.
 
     The site has overlapping plans, a roll-out, conditions and a request for approval.
     """
     declared = {**SETTINGS, "PRICE": Setting(10, approval=True)}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    update_raft_config(SETTINGS=declared)
     create_group_permissions(apps.get_app_config("raft_config"))  # to approve
     with pytest.raises(AwaitingApprovalError):
         config.set("PRICE", 12, user=User.objects.create_user("bob"), comment="Costs rose")

@@ -146,11 +146,9 @@ def test_end_during_the_edit_is_not_undone_by_choosing_yours(editor, end, value)
 
 @pytest.mark.slow
 def test_edit_needs_its_approval_but_the_offered_take_back_does_not(
-    editor, settings, django_user_model
+    editor, update_raft_config, django_user_model
 ):
-    settings.RAFT_CONFIG = settings.RAFT_CONFIG | {
-        "SETTINGS": {"LIMIT": Setting(10, approval=True)}
-    }
+    update_raft_config(SETTINGS={"LIMIT": Setting(10, approval=True)})
     editor.send_again(editor.send(LIMIT, 200, **KEEP_OUT), comment="They asked")
     assert result() == ("running", [GERMAN, ("10 %", 20)])
     (request,) = approvals.open_requests()
@@ -170,10 +168,8 @@ def test_page_says_who_keeps_the_value_after_a_take_back(editor):
 
 
 @pytest.mark.slow
-def test_file_that_is_uploaded_for_an_exception_outlasts_the_take_back(editor, settings):
-    settings.RAFT_CONFIG = settings.RAFT_CONFIG | {
-        "SETTINGS": {"TERMS": Setting(None, type="file")}
-    }
+def test_file_that_is_uploaded_for_an_exception_outlasts_the_take_back(editor, update_raft_config):
+    update_raft_config(SETTINGS={"TERMS": Setting(None, type="file")})
     config.TERMS = SimpleUploadedFile("terms.txt", b"old")
     rollouts.start("TERMS", SimpleUploadedFile("terms.txt", b"new"), [("10 %", "1h")])
     upload = ["", SimpleUploadedFile("terms.txt", b"for staff")]
@@ -237,9 +233,11 @@ def test_review_of_an_edit_that_ends_it_does_not_call_it_interrupted(editor, end
     assert "interrupted" not in review
 
 
-def test_review_of_two_settings_says_that_the_rollout_of_one_is_interrupted(editor, settings):
+def test_review_of_two_settings_says_that_the_rollout_of_one_is_interrupted(
+    editor, update_raft_config
+):
     declared = {"FEE": Setting(5, group="Orders"), "LIMIT": Setting(10, group="Orders")}
-    settings.RAFT_CONFIG = settings.RAFT_CONFIG | {"SETTINGS": declared}
+    update_raft_config(SETTINGS=declared)
     typed = {"value__FEE": "6", "value__LIMIT": "5", "expires_at": moment(days=1)}
 
     review = editor.send(ORDERS, 200, _preview="", **typed)

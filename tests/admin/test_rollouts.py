@@ -122,10 +122,12 @@ def test_page_of_the_step_before_gets_a_conflict_instead_of_a_confirmation(edito
     assert "step 2 of 2" in press(editor, "next", 409, form)
 
 
-def test_confirmation_to_finish_is_shown_again_if_a_required_reason_is_missing(editor, settings):
+def test_confirmation_to_finish_is_shown_again_if_a_required_reason_is_missing(
+    editor, update_raft_config
+):
     rollouts.start("LIMIT", 20, [("50 %", "1h")])
     declared = {"LIMIT": Setting(10, approval=True)}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    update_raft_config(SETTINGS=declared)
     question = editor.send(PAGE, 200, action="next")
     assert question.context["problem"] is None
 
@@ -152,10 +154,12 @@ def test_step_that_no_guard_watches_is_finished_without_a_question(editor, step,
     assert config.LIMIT == 20
 
 
-def test_buttons_say_when_they_only_file_a_request_and_the_page_shows_it(editor, settings):
+def test_buttons_say_when_they_only_file_a_request_and_the_page_shows_it(
+    editor, update_raft_config
+):
     rollouts.start("LIMIT", 20, [("10 %", "1h"), ("50 %", "1h")])
     declared = {"LIMIT": Setting(10, approval=True)}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    update_raft_config(SETTINGS=declared)
     assert "Request the next step" in editor.text(LIMIT)
     shown = press(editor, "next", form=editor.form(PAGE) | {"comment": "It looks good"})
     assert "A request waits for its approval." in shown
@@ -287,10 +291,10 @@ def test_dismissal_needs_a_press_by_an_editor_who_has_seen_that_take_back(editor
     assert "Needs attention" in editor.text(LIST)
 
 
-def test_buttons_that_stop_and_finish_it_each_name_their_value(editor, settings):
+def test_buttons_that_stop_and_finish_it_each_name_their_value(editor, update_raft_config):
     choices = [(3, "three lessons a day"), (5, "five lessons a day")]
     declared = {"LIMIT": Setting(3, choices=choices)}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    update_raft_config(SETTINGS=declared)
     rollouts.start("LIMIT", 5, [("10 %", "1h")])
     page = editor.text(LIMIT)
     assert "Give everybody “three lessons a day”" in page

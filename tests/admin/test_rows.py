@@ -31,10 +31,10 @@ MONDAY = dt.datetime(2030, 1, 7, tzinfo=dt.timezone.utc)
 
 
 @pytest.fixture(autouse=True)
-def declare(configured, settings):
+def declare(configured, settings, update_raft_config):
     def declare(setting):
         declared = {"KEY": setting, "FEE": Setting(5)}
-        settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+        update_raft_config(SETTINGS=declared)
 
     settings.TIME_ZONE = "UTC"
     declare(Setting(10))

@@ -68,10 +68,10 @@ def test_rule_of_a_later_release_has_a_line_too():
     assert "language sounds like de" in lines[1].html
 
 
-def test_masked_setting_shows_no_rules(settings):
+def test_masked_setting_shows_no_rules(update_raft_config):
     declared = {"LIMIT": Setting(10, secret=True)}
     difference = Difference.of_values("LIMIT", BEFORE, 11)
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    update_raft_config(SETTINGS=declared)
     assert coming_step(*difference).rule_lines == []
 
 
@@ -87,9 +87,9 @@ def test_review_and_conflict_page_have_the_same_lines(editor, elsewhere):
     assert lines_on(editor.post(LIMIT, form, 409)) == [before, theirs, yours]
 
 
-def test_request_has_the_lines_with_its_markup_escaped(editor, settings):
+def test_request_has_the_lines_with_its_markup_escaped(editor, update_raft_config):
     declared = {"NOTE": Setting("a", approval=True)}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    update_raft_config(SETTINGS=declared)
     value = Conditional("a", {'group is "<i>"': "<b>"})
     with pytest.raises(AwaitingApprovalError) as waiting:
         config.set("NOTE", value, user="admin", comment="A trial")

@@ -24,9 +24,9 @@ LONG_TEXT = "No trains run between the airport and the old town, so please take 
 
 
 @pytest.fixture(autouse=True)
-def monday(configured, settings):
+def monday(configured, settings, update_raft_config):
     declared = {**SETTINGS, "BANNER": Setting(default=False, group="Look")}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared, "STANDBY_DRIVER": True}
+    update_raft_config(SETTINGS=declared, STANDBY_DRIVER=True)
     settings.TIME_ZONE = "UTC"
     with time_machine.travel(MONDAY, tick=False):
         yield

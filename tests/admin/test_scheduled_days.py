@@ -63,9 +63,9 @@ def test_scheduled_emergency_is_marked_in_the_language_of_the_reader(editor, set
     assert "Ohne Genehmigung: Agreed" in editor.text(SCHEDULES)
 
 
-def test_request_calls_only_the_present_value_now(editor, settings):
+def test_request_calls_only_the_present_value_now(editor, update_raft_config):
     declared = {"LIMIT": Setting(10, approval=True)}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    update_raft_config(SETTINGS=declared)
     with without_approval("Agreed"):
         config.set("LIMIT", 20, apply_at=FRIDAY - dt.timedelta(days=1))
         last = config.set("LIMIT", 25, apply_at=FRIDAY + dt.timedelta(days=1))

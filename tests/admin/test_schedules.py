@@ -64,8 +64,8 @@ def test_nothing_scheduled_says_so(editor):
 
 
 @pytest.mark.slow
-def test_node_that_nothing_drives_tells_why_a_change_is_late(editor, plan, settings):
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "STANDBY_DRIVER": False}
+def test_node_that_nothing_drives_tells_why_a_change_is_late(editor, plan, update_raft_config):
+    update_raft_config(STANDBY_DRIVER=False)
     assert "raft_node" not in editor.text(SCHEDULES)
     plan(LIMIT=30)
     assert "Start raft_node" in editor.text(SCHEDULES)
@@ -107,10 +107,12 @@ def test_cancel_asks_first_and_then_cancels(editor, plan):
     assert config.LIMIT == 10
 
 
-def test_change_of_what_nobody_declares_any_more_can_be_cancelled(editor, staff, settings, plan):
+def test_change_of_what_nobody_declares_any_more_can_be_cancelled(
+    editor, staff, update_raft_config, plan
+):
     schedule_id = plan(NOTE="x")
     kept = {name: setting for name, setting in SETTINGS.items() if name != "NOTE"}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": kept}
+    update_raft_config(SETTINGS=kept)
     staff("view_storedvalue").get(cancel(schedule_id), status=403)
     editor.send(cancel(schedule_id))
     assert history.scheduled() == []

@@ -23,8 +23,8 @@ EMPTIED = "This change empties the secret KEY."
 
 
 @pytest.fixture(autouse=True)
-def secret(configured, settings):
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"KEY": Setting("", secret=True)}}
+def secret(configured, update_raft_config):
+    update_raft_config(SETTINGS={"KEY": Setting("", secret=True)})
 
 
 def test_only_unusual_white_space_gets_a_warning():
@@ -42,9 +42,9 @@ def test_only_unusual_white_space_gets_a_warning():
         assert ChangePlan({"KEY": value}).effects().warnings.get("KEY") == warning, repr(value)
 
 
-def test_space_in_a_rule_of_a_password_gets_a_warning(settings):
+def test_space_in_a_rule_of_a_password_gets_a_warning(update_raft_config):
     password = Setting("key", type=lambda: forms.CharField(widget=forms.PasswordInput, strip=False))
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"KEY": password}}
+    update_raft_config(SETTINGS={"KEY": password})
     plan = ChangePlan({"KEY": Conditional("live", {"staff": "sandbox "})})
     assert plan.effects().warnings == {"KEY": SPACE}
 
@@ -91,10 +91,10 @@ def test_program_that_empties_a_secret_gets_a_warning(caplog):
     assert EMPTIED in caplog.messages
 
 
-def test_secret_that_this_node_cannot_decrypt_is_not_taken_for_empty(settings):
+def test_secret_that_this_node_cannot_decrypt_is_not_taken_for_empty(update_raft_config):
     config.KEY = "hunter2"
     other_keys = ["another key for the tests, which is long enough too"]
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "ENCRYPTION_KEYS": other_keys}
+    update_raft_config(ENCRYPTION_KEYS=other_keys)
     assert ChangePlan({"KEY": ""}).effects().warnings == {"KEY": EMPTIED}
 
 

@@ -17,12 +17,9 @@ from .conftest import EDIT, LIST, changed, markup_of, text_of
 
 
 @pytest.fixture
-def secret(settings):
+def secret(update_raft_config):
     declared = {"KEY": Setting("", secret=True, group="Keys"), "LIMIT": Setting(1, group="Keys")}
-    settings.RAFT_CONFIG = {
-        **settings.RAFT_CONFIG,
-        "SETTINGS": declared,
-    }
+    update_raft_config(SETTINGS=declared)
     return f"{EDIT}?group=Keys"
 
 
@@ -37,13 +34,13 @@ def test_secret_is_written_and_never_shown(editor, secret):
 
 
 def test_secret_in_force_is_not_reported_by_a_check_of_the_project_that_repeats_it(
-    editor, settings, secret
+    editor, update_raft_config, secret
 ):
     def clean(values):
         if values["LIMIT"] > 5:
             raise ValidationError({"KEY": [f"{values['KEY']} is for few.", "Buy another one."]})
 
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "CLEAN": clean}
+    update_raft_config(CLEAN=clean)
     editor.send(secret, KEY="hunter2")
     page = editor.send(secret, LIMIT="6", status=200)
     assert "Buy another one." in text_of(page)
@@ -107,9 +104,11 @@ def test_carried_secret_opens_in_no_other_field_and_its_loss_is_reported(editor,
     assert history.changes() == []
 
 
-def test_setting_that_the_environment_fixes_is_shown_with_the_reason(editor, settings, monkeypatch):
+def test_setting_that_the_environment_fixes_is_shown_with_the_reason(
+    editor, update_raft_config, monkeypatch
+):
     declared = {"PINNED": Setting(1, env="TEST_PINNED")}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    update_raft_config(SETTINGS=declared)
     data = changed(editor.form(f"{EDIT}?name=PINNED"), PINNED="5")
     monkeypatch.setenv("TEST_PINNED", "77")
     page = editor.get(f"{EDIT}?name=PINNED")

@@ -30,8 +30,10 @@ def words(cell):
 
 
 @pytest.mark.slow
-def test_each_state_is_one_line_with_one_action_and_has_its_filter(editor, settings):
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": every_state.SETTINGS}
+def test_each_state_is_one_line_with_one_action_and_has_its_filter(
+    editor, settings, update_raft_config
+):
+    update_raft_config(SETTINGS=every_state.SETTINGS)
     every_state.fill(visitors=50)
     found = rows(editor)
     busy = {name: cell for name, cell in found.items() if "raft-state" in cell}
@@ -80,8 +82,8 @@ def test_filter_for_scheduled_changes_finds_a_running_temporary_value_too(editor
 
 
 @pytest.mark.slow
-def test_value_that_the_code_can_no_longer_read_needs_attention(editor, settings):
+def test_value_that_the_code_can_no_longer_read_needs_attention(editor, update_raft_config):
     config.LIMIT = 20
     declared = {"LOOSE": Setting(1), "LIMIT": Setting("text")}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    update_raft_config(SETTINGS=declared)
     assert re.search("Needs attention LIMIT .* LOOSE", editor.text(LIST))

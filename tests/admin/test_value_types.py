@@ -29,13 +29,12 @@ from .conftest import EDIT, HISTORY
 
 
 @pytest.fixture
-def declare(settings):
+def declare(update_raft_config):
     def declare(fields=None, **declarations):
-        settings.RAFT_CONFIG = {
-            **settings.RAFT_CONFIG,
-            "SETTINGS": declarations,
-            "FIELDS": fields or {},
-        }
+        update_raft_config(
+            SETTINGS=declarations,
+            FIELDS=fields or {},
+        )
 
     return declare
 

@@ -53,11 +53,11 @@ def test_list_counts_the_conditions_that_it_omits_and_searches_them(editor):
     )
 
 
-def test_environment_hides_what_the_cluster_has(editor, settings, monkeypatch):
+def test_environment_hides_what_the_cluster_has(editor, update_raft_config, monkeypatch):
     config.LIMIT = Conditional(20, {"staff": 50})
     monkeypatch.setenv("SHOP_LIMIT", "7")
     declared = {"LIMIT": Setting(10, env="SHOP_LIMIT")}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    update_raft_config(SETTINGS=declared)
     assert "For staff" not in editor.text(LIST)
     assert "Without the variable: For staff: 50." in editor.text(f"{EDIT}?name=LIMIT")
 
@@ -243,9 +243,9 @@ def test_rows_are_saved_in_the_order_in_which_they_arrive_also_as_clauses(editor
         assert "cannot be read" in text_of(response)
 
 
-def test_secret_has_no_such_page_and_is_not_shown(editor, settings):
+def test_secret_has_no_such_page_and_is_not_shown(editor, update_raft_config):
     declared = {"TOKEN": Setting("", secret=True), "LIMIT": Setting(10)}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    update_raft_config(SETTINGS=declared)
     config.TOKEN = "open sesame"
     page = editor.get(PAGE + "TOKEN", status=404).content.decode()
     assert "TOKEN is secret, and so the same for everybody." in page

@@ -113,9 +113,9 @@ def test_it_neither_shows_a_secret_nor_confirms_a_guess(api):
     assert SECRET not in str(api.answers)
 
 
-def test_it_stores_no_file_and_requests_no_approval(api, site):
+def test_it_stores_no_file_and_requests_no_approval(api, site, update_raft_config):
     declared = {**SETTINGS, "TERMS": Setting(None, type="file", approval=True)}
-    site.RAFT_CONFIG = {**site.RAFT_CONFIG, "SETTINGS": declared}
+    update_raft_config(SETTINGS=declared)
     tried = dry_run(api, "PUT", "TERMS/", {"value": "data:text/plain;base64,SGk="}).data
     assert [consequence["kind"] for consequence in tried["consequences"]] == ["needs_approval"]
 
@@ -170,10 +170,7 @@ def test_false_option_in_the_file_of_an_import_is_only_an_unknown_name(api):
     assert (config.MAX_ITEMS, answer["unknown"]) == (30, ["dry_run"])
 
 
-def test_setting_with_the_name_of_the_option_can_be_imported(api, settings):
-    settings.RAFT_CONFIG = {
-        **settings.RAFT_CONFIG,
-        "SETTINGS": {"DRY_RUN": (False, "Send no mail")},
-    }
+def test_setting_with_the_name_of_the_option_can_be_imported(api, update_raft_config):
+    update_raft_config(SETTINGS={"DRY_RUN": (False, "Send no mail")})
     assert api("POST", "import/", {"dry_run": True}).status_code == 200
     assert config.DRY_RUN is True

@@ -154,9 +154,9 @@ async def _parts(content):
     yield content
 
 
-def test_client_that_leaves_before_its_stream_begins_takes_no_place(api, site):
+def test_client_that_leaves_before_its_stream_begins_takes_no_place(api, site, update_raft_config):
     """Django closes no response that it was still making when the client left."""
-    site.RAFT_CONFIG = {**site.RAFT_CONFIG, "WATCH_MAX_WAITERS": 1}
+    update_raft_config(WATCH_MAX_WAITERS=1)
 
     async def leave():
         client = AsyncClient()
@@ -167,9 +167,9 @@ def test_client_that_leaves_before_its_stream_begins_takes_no_place(api, site):
     assert WAITERS.count == 0
 
 
-def test_full_server_tells_a_browser_when_to_connect_again(ask, site):
+def test_full_server_tells_a_browser_when_to_connect_again(ask, site, update_raft_config):
     """An EventSource gives up for good after any other status than 200."""
-    site.RAFT_CONFIG = {**site.RAFT_CONFIG, "WATCH_MAX_WAITERS": 1}
+    update_raft_config(WATCH_MAX_WAITERS=1)
 
     async def run():
         _, _, stream = await ask({})
@@ -266,8 +266,8 @@ def test_server_continues_a_stream_after_a_broken_connection(listen):
 
 
 @pytest.mark.slow
-def test_client_that_leaves_frees_its_place(listen, site):
-    site.RAFT_CONFIG = {**site.RAFT_CONFIG, "WATCH_MAX_WAITERS": 2}
+def test_client_that_leaves_frees_its_place(listen, site, update_raft_config):
+    update_raft_config(WATCH_MAX_WAITERS=2)
     index = change({"MAX_ITEMS": 0})
     stream = listen()
     with suppress(requests.Timeout):
@@ -288,8 +288,8 @@ def test_server_stops_while_a_stream_is_open(listen, uvicorn_server):
 
 
 @pytest.mark.slow
-def test_more_clients_than_are_allowed_are_refused_by_the_server(listen, site):
-    site.RAFT_CONFIG = {**site.RAFT_CONFIG, "WATCH_MAX_WAITERS": 3}
+def test_more_clients_than_are_allowed_are_refused_by_the_server(listen, site, update_raft_config):
+    update_raft_config(WATCH_MAX_WAITERS=3)
     change({"MAX_ITEMS": 0})
     streams = [listen() for _ in range(3)]
     eventually(lambda: WAITERS.count == 3)  # a stream takes its place after it sent the headers

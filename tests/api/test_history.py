@@ -40,9 +40,9 @@ def test_history_has_who_changed_what_from_where_and_why(api):
     }
 
 
-def test_value_of_null_is_not_the_same_as_no_value(api, site):
+def test_value_of_null_is_not_the_same_as_no_value(api, site, update_raft_config):
     settings = {**SETTINGS, "NOTE": Setting(None, type="text")}
-    site.RAFT_CONFIG = {**site.RAFT_CONFIG, "SETTINGS": settings}
+    update_raft_config(SETTINGS=settings)
     index = change({"NOTE": None})
     (row,) = api.get("history/").data["changes"]
     assert (row["index"], row["old"], row["new"]) == (index, None, {"value": None})
@@ -87,10 +87,12 @@ def test_wrong_parameter_of_the_history_is_400(api):
         problem(api.get(f"history/?{query}"), 400, "invalid")
 
 
-def test_undeclared_name_is_shown_to_users_who_may_see_everything(api, logged_in, site):
+def test_undeclared_name_is_shown_to_users_who_may_see_everything(
+    api, logged_in, site, update_raft_config
+):
     change({"BANNER": "old words"})
     settings = {n: setting for n, setting in site.RAFT_CONFIG["SETTINGS"].items() if n != "BANNER"}
-    site.RAFT_CONFIG = {**site.RAFT_CONFIG, "SETTINGS": settings}
+    update_raft_config(SETTINGS=settings)
     (row,) = api.get("history/").data["changes"]
     assert "old words" in row["new"]["value"]
     assert names(logged_in("view Shop").get("history/")) == []
@@ -162,14 +164,14 @@ def test_dry_run_shows_what_a_revert_would_change(api):
     assert config.MAX_ITEMS == 40
 
 
-def test_dry_run_is_refused_like_the_revert_itself(api, settings):
+def test_dry_run_is_refused_like_the_revert_itself(api, update_raft_config):
     index = change({"MAX_ITEMS": 40})
 
     def clean(values):
         if values["MAX_ITEMS"] < 30:
             raise ValidationError({"MAX_ITEMS": "Too few."})
 
-    settings.RAFT_CONFIG = settings.RAFT_CONFIG | {"CLEAN": clean}
+    update_raft_config(CLEAN=clean)
     for is_dry in (True, False):
         refusal = problem(api.post("revert/", {"index": index, "dry_run": is_dry}), 400, "invalid")
         assert refusal["errors"] == {"MAX_ITEMS": ["Too few."]}
@@ -237,11 +239,8 @@ def test_restore_needs_the_permission_for_all_that_it_changes(api, logged_in):
 
 
 @pytest.mark.slow
-def test_restore_leaves_out_settings_of_the_environment(api, site, monkeypatch):
-    site.RAFT_CONFIG = {
-        **site.RAFT_CONFIG,
-        "SETTINGS": {**SETTINGS, "REGION": Setting("eu", env="SHOP_REGION")},
-    }
+def test_restore_leaves_out_settings_of_the_environment(api, site, update_raft_config, monkeypatch):
+    update_raft_config(SETTINGS={**SETTINGS, "REGION": Setting("eu", env="SHOP_REGION")})
     change({"MAX_ITEMS": 30, "REGION": "us"})
     monkeypatch.setenv("SHOP_REGION", "uk")
     named = api.post("restore/", {"index": 0, "names": ["MAX_ITEMS", "REGION"]})
@@ -254,12 +253,12 @@ def test_restore_leaves_out_settings_of_the_environment(api, site, monkeypatch):
 
 
 @pytest.mark.slow
-def test_revert_restores_a_value_under_the_former_name(api, site):
+def test_revert_restores_a_value_under_the_former_name(api, site, update_raft_config):
     renamed = {name: setting for name, setting in SETTINGS.items() if name != "MAX_ITEMS"}
     renamed["PAGE_SIZE"] = Setting(10, renamed_from="MAX_ITEMS")
     first = change({"MAX_ITEMS": 30})
     second = change({"MAX_ITEMS": 40})
-    site.RAFT_CONFIG = {**site.RAFT_CONFIG, "SETTINGS": renamed}
+    update_raft_config(SETTINGS=renamed)
     assert api.get("PAGE_SIZE/").data["last_change"]["index"] == second
     assert api.post("revert/", {"index": second}).status_code == 200
     assert config.PAGE_SIZE == 30
@@ -275,26 +274,28 @@ def test_revert_restores_a_value_under_the_former_name(api, site):
     assert config.PAGE_SIZE == 10
 
 
-def test_change_under_a_former_name_conflicts_with_an_older_version(api, site):
+def test_change_under_a_former_name_conflicts_with_an_older_version(api, site, set_raft_config):
     """While nodes of both releases run, each changes its own name."""
     older = site.RAFT_CONFIG
     renamed = {"PAGE_SIZE": Setting(10, renamed_from="MAX_ITEMS")}
     change({"MAX_ITEMS": 30})
     site.RAFT_CONFIG = newer = {**older, "SETTINGS": renamed}
     seen = api.get().headers["ETag"]
-    site.RAFT_CONFIG = older
+    set_raft_config(older)
     change({"MAX_ITEMS": 40})
-    site.RAFT_CONFIG = newer
+    set_raft_config(newer)
     response = api.patch("", {"values": {"PAGE_SIZE": 5}}, headers={"If-Match": seen})
     assert problem(response, 412, "precondition_failed")["names"] == ["PAGE_SIZE"]
 
 
 @pytest.mark.slow
-def test_history_of_a_setting_goes_back_to_before_it_was_renamed(api, logged_in, site):
+def test_history_of_a_setting_goes_back_to_before_it_was_renamed(
+    api, logged_in, site, update_raft_config
+):
     """A reader of its group sees it as well, and those who watch it are told."""
     first = change({"MAX_ITEMS": 30})
     renamed = {"PAGE_SIZE": Setting(10, group="Shop", renamed_from="MAX_ITEMS")}
-    site.RAFT_CONFIG = {**site.RAFT_CONFIG, "SETTINGS": renamed}
+    update_raft_config(SETTINGS=renamed)
     expected = [{"value": 30}]
     for reader in (api, logged_in("view Shop")):
         for query in ("history/?name=PAGE_SIZE", "history/?group=Shop", "watch/?index=0"):
@@ -303,10 +304,10 @@ def test_history_of_a_setting_goes_back_to_before_it_was_renamed(api, logged_in,
     assert [(row["index"], row["name"]) for row in watched["changes"]] == [(first, "MAX_ITEMS")]
 
 
-def test_secret_of_a_former_name_stays_masked(api, site):
+def test_secret_of_a_former_name_stays_masked(api, site, update_raft_config):
     change({"MAX_ITEMS": 30})
     renamed = {"PAGE_SIZE": Setting(10, secret=True, renamed_from="MAX_ITEMS")}
-    site.RAFT_CONFIG = {**site.RAFT_CONFIG, "SETTINGS": renamed}
+    update_raft_config(SETTINGS=renamed)
     assert "30" not in repr(api.get("history/").data["changes"][0]["new"])
 
 

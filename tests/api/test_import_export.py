@@ -116,18 +116,22 @@ def test_import_needs_the_permission_for_all_that_it_changes(logged_in):
     assert viewer.post("import/", same).status_code == 200
 
 
-def test_import_lists_the_settings_that_the_environment_decides(api, site, monkeypatch):
+def test_import_lists_the_settings_that_the_environment_decides(
+    api, site, update_raft_config, monkeypatch
+):
     monkeypatch.setenv("SHOP_REGION", "us")
     settings = {**SETTINGS, "REGION": Setting("eu", env="SHOP_REGION")}
-    site.RAFT_CONFIG = {**site.RAFT_CONFIG, "SETTINGS": settings}
+    update_raft_config(SETTINGS=settings)
     response = api.post("import/", file_of(REGION=("text", "asia"), MAX_ITEMS=("int", 30)))
     assert (response.status_code, response.data["from_environment"]) == (200, ["REGION"])
     assert (config.MAX_ITEMS, config.REGION) == (30, "us")
 
 
-def test_former_name_in_a_file_needs_the_permission_for_the_present_one(logged_in, site):
+def test_former_name_in_a_file_needs_the_permission_for_the_present_one(
+    logged_in, site, update_raft_config
+):
     renamed = {"PAGE_SIZE": Setting(20, group="Shop", renamed_from="MAX_ITEMS")}
-    site.RAFT_CONFIG = {**site.RAFT_CONFIG, "SETTINGS": renamed}
+    update_raft_config(SETTINGS=renamed)
     response = logged_in("change Shop").post("import/", file_of(MAX_ITEMS=("int", 30)))
     assert (response.status_code, response.data["unknown"]) == (200, [])
     assert config.PAGE_SIZE == 30

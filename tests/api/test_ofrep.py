@@ -39,11 +39,11 @@ SETTINGS = {
 
 
 @pytest.fixture(autouse=True)
-def flags(site):
-    site.RAFT_CONFIG = site.RAFT_CONFIG | {
-        "SETTINGS": SETTINGS,
-        "CONTEXT": lambda _request: {"plan": "free", "app_version": None},
-    }
+def flags(site, update_raft_config):
+    update_raft_config(
+        SETTINGS=SETTINGS,
+        CONTEXT=lambda _request: {"plan": "free", "app_version": None},
+    )
 
 
 @pytest.fixture

@@ -96,15 +96,14 @@ def test_clients_that_try_again_cause_no_mails_to_admins(api, failing, caplog, e
 
 
 @pytest.mark.slow
-def test_node_that_is_cut_off_reads_what_it_has_and_changes_nothing(api, site):
+def test_node_that_is_cut_off_reads_what_it_has_and_changes_nothing(api, site, update_raft_config):
     peers = {name: f"http://127.0.0.1:1/{name}" for name in "abc"}
-    site.RAFT_CONFIG = {
-        **site.RAFT_CONFIG,
-        "NODE_ID": "a",
-        "PEERS": peers,
-        "SECRETS": ["for the tests only, and long enough for that"],
-        "WRITE_TIMEOUT_SECONDS": 0.3,
-    }
+    update_raft_config(
+        NODE_ID="a",
+        PEERS=peers,
+        SECRETS=["for the tests only, and long enough for that"],
+        WRITE_TIMEOUT_SECONDS=0.3,
+    )
     for response in (
         api.put("MAX_ITEMS/", {"value": 30}),
         api.delete("MAX_ITEMS/"),

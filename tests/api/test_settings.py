@@ -30,9 +30,11 @@ def test_list_has_the_newest_values_although_the_request_is_pinned(api):
         assert (rows(api.get())["MAX_ITEMS"]["value"], config.MAX_ITEMS) == (40, 30)
 
 
-def test_stored_value_that_cannot_be_read_is_a_problem_of_its_setting(api, site):
+def test_stored_value_that_cannot_be_read_is_a_problem_of_its_setting(
+    api, site, update_raft_config
+):
     change({"MAX_ITEMS": 30})
-    site.RAFT_CONFIG = {**site.RAFT_CONFIG, "SETTINGS": {"MAX_ITEMS": Setting([])}}
+    update_raft_config(SETTINGS={"MAX_ITEMS": Setting([])})
     found = rows(api.get())["MAX_ITEMS"]
     assert (found["value"], found["source"]) == ([], "default")
     assert "was stored as 'int'" in found["problem"]
@@ -107,7 +109,7 @@ def test_value_of_override_config_is_shown(api):
         assert api.get("MAX_ITEMS/").data["value"] == 7
 
 
-def test_value_of_each_type_can_be_written_as_it_was_read(api, site):
+def test_value_of_each_type_can_be_written_as_it_was_read(api, site, update_raft_config):
     values = {
         "A": Decimal("1.50"),
         "B": dt.timedelta(seconds=1.5),
@@ -118,7 +120,7 @@ def test_value_of_each_type_can_be_written_as_it_was_read(api, site):
         "G": dt.date(2030, 1, 31),
     }
     declared = {name: Setting(value) for name, value in values.items()}
-    site.RAFT_CONFIG = {**site.RAFT_CONFIG, "SETTINGS": declared}
+    update_raft_config(SETTINGS=declared)
     answers = {name: row["value"] for name, row in rows(api.get()).items()}
     response = api.patch("", {"values": answers})
     assert response.status_code == 200, response.data
@@ -161,8 +163,8 @@ def test_secret_that_is_not_set_is_masked_too(api):
 # -- how fresh
 
 
-def test_read_waits_for_the_index_it_is_asked_for(api, site):
-    site.RAFT_CONFIG = {**site.RAFT_CONFIG, "WRITE_TIMEOUT_SECONDS": 0.2}
+def test_read_waits_for_the_index_it_is_asked_for(api, site, update_raft_config):
+    update_raft_config(WRITE_TIMEOUT_SECONDS=0.2)
     index = change({"MAX_ITEMS": 30})
     assert api.get(f"MAX_ITEMS/?at_least={index}").data["value"] == 30
     found = api.get(f"?at_least={index + 100}")
@@ -234,8 +236,10 @@ def test_front_end_gets_the_values_for_its_visitor(nobody, api):
     assert api.get("MAX_ITEMS/").data["value"] == 20
 
 
-def test_front_end_with_a_token_gets_what_the_views_of_the_project_show(nobody, token, settings):
-    settings.RAFT_CONFIG |= {"CONTEXT": lambda request: {"name": request.user.get_username()}}
+def test_front_end_with_a_token_gets_what_the_views_of_the_project_show(
+    nobody, token, update_raft_config
+):
+    update_raft_config(CONTEXT=lambda request: {"name": request.user.get_username()})
     change({"MAX_ITEMS": Conditional(20, {"authenticated and name is service": 99})})
     response = nobody.get("public/", headers=token)
     assert response.data == {"settings": {"MAX_ITEMS": 99}}
@@ -302,10 +306,12 @@ def test_meta_shows_what_is_applied_and_who_leads(api):
     assert (data["cluster_id"], data["oldest_index"]) == ("raft-config", 0)
 
 
-def test_renamed_setting_is_shown_and_planned_with_what_its_former_name_holds(api, site):
+def test_renamed_setting_is_shown_and_planned_with_what_its_former_name_holds(
+    api, site, update_raft_config
+):
     index = change({"MAX_ITEMS": 30})
     renamed = {"PAGE_SIZE": Setting(20, renamed_from="MAX_ITEMS")}
-    site.RAFT_CONFIG = {**site.RAFT_CONFIG, "SETTINGS": renamed}
+    update_raft_config(SETTINGS=renamed)
     (found,) = api.get("?changed=true").data["settings"]
     assert (found["value"], found["index"]) == (30, index)
     file = {"format": 1, "settings": {"PAGE_SIZE": {"type": "int", "value": 40}}}

@@ -190,11 +190,13 @@ def test_scheduled_change_shows_only_what_the_reader_may_see(api, logged_in):
     assert len(history.scheduled()) == 2
 
 
-def test_viewer_cannot_cancel_a_change_of_an_undeclared_setting(api, logged_in, site):
+def test_viewer_cannot_cancel_a_change_of_an_undeclared_setting(
+    api, logged_in, site, update_raft_config
+):
     soon = dt.datetime.now(dt.timezone.utc) + dt.timedelta(days=1)
     schedule_id = change({"BANNER": "x"}, apply_at=soon)
     settings = {name: setting for name, setting in SETTINGS.items() if name != "BANNER"}
-    site.RAFT_CONFIG = {**site.RAFT_CONFIG, "SETTINGS": settings}
+    update_raft_config(SETTINGS=settings)
     problem(logged_in("view").delete(f"schedules/{schedule_id}/"), 403, "permission_denied")
     assert api.delete(f"schedules/{schedule_id}/").status_code == 200
 
@@ -285,11 +287,13 @@ def test_hidden_setting_looks_like_an_undeclared_one(logged_in):
         assert errors == {"SENDER": ["There is no such setting."]}
 
 
-def test_error_of_the_projects_check_about_a_hidden_setting_is_not_shown(logged_in, site):
+def test_error_of_the_projects_check_about_a_hidden_setting_is_not_shown(
+    logged_in, site, update_raft_config
+):
     def clean(values):
         raise ValidationError({"SENDER": f"{values['SENDER']} is full.", "MAX_ITEMS": "Too many."})
 
-    site.RAFT_CONFIG = {**site.RAFT_CONFIG, "CLEAN": clean}
+    update_raft_config(CLEAN=clean)
     shopkeeper = logged_in("change Shop")
     file = {"format": 1, "settings": {"MAX_ITEMS": {"type": "int", "value": 1}}}
     for response in (shopkeeper.put("MAX_ITEMS/", {"value": 1}), shopkeeper.post("import/", file)):
@@ -308,13 +312,13 @@ def test_session_needs_the_csrf_token_for_a_write(api):
 # -- secrets
 
 
-def test_secret_is_written_and_never_shown_also_if_it_is_not_valid(api, site):
+def test_secret_is_written_and_never_shown_also_if_it_is_not_valid(api, site, update_raft_config):
     def refuse(value):
         if value:
             raise ValidationError(f"{value} is no key")
 
     settings = {**SETTINGS, "TOKEN": Setting("", secret=True, validators=(refuse,))}
-    site.RAFT_CONFIG = {**site.RAFT_CONFIG, "SETTINGS": settings}
+    update_raft_config(SETTINGS=settings)
     assert api.put("API_KEY/", {"value": SECRET}).status_code == 200
     assert config.API_KEY == SECRET
     errors = problem(api.put("TOKEN/", {"value": SECRET}), 400, "invalid")["errors"]
@@ -323,11 +327,11 @@ def test_secret_is_written_and_never_shown_also_if_it_is_not_valid(api, site):
     assert SECRET not in repr(api.answers)
 
 
-def test_secret_in_an_error_of_the_projects_check_is_not_shown(api, site):
+def test_secret_in_an_error_of_the_projects_check_is_not_shown(api, site, update_raft_config):
     def clean(values):
         raise ValidationError({"API_KEY": f"{values['API_KEY']} fits nothing."})
 
-    site.RAFT_CONFIG = {**site.RAFT_CONFIG, "CLEAN": clean}
+    update_raft_config(CLEAN=clean)
     errors = problem(api.put("API_KEY/", {"value": SECRET}), 400, "invalid")["errors"]
     assert errors == {"API_KEY": ["This is not a valid value for the setting."]}
 
@@ -349,9 +353,9 @@ def test_write_works_in_a_project_with_atomic_requests(api, settings):
         settings.DATABASES["default"]["ATOMIC_REQUESTS"] = False
 
 
-def test_value_of_the_environment_cannot_be_changed(api, site, monkeypatch):
+def test_value_of_the_environment_cannot_be_changed(api, site, update_raft_config, monkeypatch):
     settings = {**SETTINGS, "REGION": Setting("eu", env="SHOP_REGION")}
-    site.RAFT_CONFIG = {**site.RAFT_CONFIG, "SETTINGS": settings}
+    update_raft_config(SETTINGS=settings)
     monkeypatch.setenv("SHOP_REGION", "us")
     row = api.get("REGION/").data
     assert (row["value"], row["source"], row["can_change"]) == ("us", "environment", False)
@@ -359,12 +363,12 @@ def test_value_of_the_environment_cannot_be_changed(api, site, monkeypatch):
     assert "SHOP_REGION" in errors["REGION"][0]
 
 
-def test_values_that_do_not_fit_together_are_reported(api, site):
+def test_values_that_do_not_fit_together_are_reported(api, site, update_raft_config):
     def clean(values):
         if values["MAX_ITEMS"] > 10 and values["THEME"] == "dark":
             raise ValidationError({"THEME": "Too many items to show in the dark."})
 
-    site.RAFT_CONFIG = {**site.RAFT_CONFIG, "CLEAN": clean}
+    update_raft_config(CLEAN=clean)
     errors = problem(api.put("THEME/", {"value": "dark"}), 400, "invalid")["errors"]
     assert errors == {"THEME": ["Too many items to show in the dark."]}
 
@@ -379,8 +383,10 @@ def test_values_that_do_not_fit_together_are_reported(api, site):
         ("1000s", "00:16:40", False),
     ],
 )
-def test_doubtful_duration_gets_a_warning_with_what_was_stored(api, site, sent, text, is_doubtful):
-    site.RAFT_CONFIG = {**site.RAFT_CONFIG, "SETTINGS": {"TTL": Setting(dt.timedelta(hours=1))}}
+def test_doubtful_duration_gets_a_warning_with_what_was_stored(
+    api, site, update_raft_config, sent, text, is_doubtful
+):
+    update_raft_config(SETTINGS={"TTL": Setting(dt.timedelta(hours=1))})
     conditional = {"values": {"TTL": "2h"}, "when": {"TTL": [{"if": "staff", "value": sent}]}}
     for response in (api.patch("", conditional), api.put("TTL/", {"value": sent})):
         warnings = response.data.get("warnings", {}).get("TTL", [])

@@ -24,13 +24,13 @@ SETTINGS = {
 
 
 @pytest.fixture(autouse=True)
-def deploy(settings, tmp_path, transactional_db):
+def deploy(set_raft_config, tmp_path, transactional_db):
     """A function that deploys other keys of RAFT_CONFIG, or other settings; None removes one."""
 
     def deploy(declared=(), **keys):
         found = {name: setting for name, setting in (SETTINGS | dict(declared)).items() if setting}
         usual = {"VERSION_FILE": str(tmp_path / "version"), "ENCRYPTION_KEYS": [KEY]}
-        settings.RAFT_CONFIG = {"SETTINGS": found, **usual, **keys}
+        set_raft_config({"SETTINGS": found, **usual, **keys})
 
     deploy()
     create_group_permissions(apps.get_app_config("raft_config"), apps)

@@ -156,14 +156,14 @@ def peers():
 
 
 @pytest.fixture
-def node(transactional_db, settings, tmp_path, peers):
-    settings.RAFT_CONFIG = {
-        "NODE_ID": "a",
-        "PEERS": {"a": "http://127.0.0.1:1/raft", **{peer.node_id: peer.url for peer in peers}},
-        "SECRETS": SECRETS,
-        "VERSION_FILE": str(tmp_path / "version"),
-        "RPC_TIMEOUT_SECONDS": 5.0,
-    }
+def node(transactional_db, set_raft_config, tmp_path, peers):
+    set_raft_config(
+        NODE_ID="a",
+        PEERS={"a": "http://127.0.0.1:1/raft", **{peer.node_id: peer.url for peer in peers}},
+        SECRETS=SECRETS,
+        VERSION_FILE=str(tmp_path / "version"),
+        RPC_TIMEOUT_SECONDS=5.0,
+    )
     clock = Clock()
     config = get_config()
     made = RaftNode(config, transport_for(config), clock=clock, monotonic=clock, jitter=lambda: 0.5)

@@ -26,14 +26,14 @@ LOOSE, LOOK, SALE = "LOOSE", "COLOUR", "PERCENT"
 
 
 @pytest.fixture(autouse=True)
-def configured(settings):
-    settings.RAFT_CONFIG = {
-        "SETTINGS": {
+def configured(set_raft_config):
+    set_raft_config(
+        SETTINGS={
             LOOSE: Setting(1),
             LOOK: Setting("red", group="Look"),
             SALE: Setting(15, group="Summer sale"),
         }
-    }
+    )
     create_group_permissions(apps.get_app_config("raft_config"), apps)
 
 
@@ -85,11 +85,13 @@ def test_setting_without_a_group_needs_the_permission_for_all(user):
     assert not may_view(changer, declared()[LOOSE])
 
 
-def test_permission_for_a_group_with_a_translated_name_holds_in_every_language(settings, user):
-    settings.RAFT_CONFIG = {
-        "SETTINGS": {SALE: Setting(15), LOOK: Setting("red", group=gettext_lazy("No"))},
-        "FIELDSETS": [(gettext_lazy("Yes"), [SALE])],
-    }
+def test_permission_for_a_group_with_a_translated_name_holds_in_every_language(
+    set_raft_config, user
+):
+    set_raft_config(
+        SETTINGS={SALE: Setting(15), LOOK: Setting("red", group=gettext_lazy("No"))},
+        FIELDSETS=[(gettext_lazy("Yes"), [SALE])],
+    )
     with translation.override("de"):  # the language of the site, when somebody runs `migrate`
         create_group_permissions(apps.get_app_config("raft_config"), apps)
     viewer = user("view_group_yes")
@@ -110,8 +112,8 @@ def test_groups_cannot_share_a_codename_by_what_is_dropped_from_it():
     assert group_codename("view", "R&D") != group_codename("view", "R/D")
 
 
-def test_migrate_makes_the_permissions_of_new_groups_once(settings):
-    settings.RAFT_CONFIG = {"SETTINGS": {"NEW": Setting(1, group="Brand new")}}
+def test_migrate_makes_the_permissions_of_new_groups_once(set_raft_config):
+    set_raft_config(SETTINGS={"NEW": Setting(1, group="Brand new")})
     for _ in range(2):
         call_command("migrate", verbosity=0)
         found = Permission.objects.filter(codename__endswith="_group_brand-new")
@@ -121,12 +123,14 @@ def test_migrate_makes_the_permissions_of_new_groups_once(settings):
         ]
 
 
-def test_no_permission_is_made_in_a_database_that_a_router_keeps_users_out_of(settings):
+def test_no_permission_is_made_in_a_database_that_a_router_keeps_users_out_of(
+    settings, set_raft_config
+):
     class WithoutUsers:
         def allow_migrate(self, _alias, app_label, **_hints):
             return app_label != "auth"
 
-    settings.RAFT_CONFIG = {"SETTINGS": {"NEW": Setting(1, group="Brand new")}}
+    set_raft_config(SETTINGS={"NEW": Setting(1, group="Brand new")})
     settings.DATABASE_ROUTERS = [WithoutUsers()]
     create_group_permissions(apps.get_app_config("raft_config"), apps)
     assert not Permission.objects.filter(codename__endswith="_group_brand-new").exists()

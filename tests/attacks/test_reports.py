@@ -77,9 +77,11 @@ def test_no_report_of_an_error_holds_a_secret_that_was_sent(broken, admin_client
     assert WORD not in "".join(answer.content.decode() for answer in answers)
 
 
-def test_the_page_of_debug_shows_no_key_of_the_node(broken, settings, admin_client):
+def test_the_page_of_debug_shows_no_key_of_the_node(
+    broken, settings, update_raft_config, admin_client
+):
     settings.DEBUG = True
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SECRETS": [f"{WORD} and thirty-two letters"]}
+    update_raft_config(SECRETS=[f"{WORD} and thirty-two letters"])
     page, *others = sent(admin_client)
     assert b"RuntimeError" in page.content
     assert b"RAFT_CONFIG" in page.content

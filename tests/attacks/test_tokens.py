@@ -34,12 +34,12 @@ HISTORY = "/admin/raft_config/change/"
 
 
 @pytest.fixture(autouse=True)
-def site(settings, tmp_path, node):
-    settings.RAFT_CONFIG = {
-        "SETTINGS": SETTINGS,
-        "VERSION_FILE": str(tmp_path / "version"),
-        "ENCRYPTION_KEYS": ["for the tests only, and long enough for that"],
-    }
+def site(settings, set_raft_config, tmp_path, node):
+    set_raft_config(
+        SETTINGS=SETTINGS,
+        VERSION_FILE=str(tmp_path / "version"),
+        ENCRYPTION_KEYS=["for the tests only, and long enough for that"],
+    )
     return settings
 
 
@@ -51,12 +51,12 @@ def token(site):
 
 
 @pytest.fixture
-def former(site):
+def former(site, update_raft_config):
     """The index that set FORMER to the word, before another value, and before it was no secret."""
     index = proposals.propose({"FORMER": WORD}).index
     proposals.propose({"FORMER": "in force"})
     released = {**SETTINGS, "FORMER": Setting("")}
-    site.RAFT_CONFIG = {**site.RAFT_CONFIG, "SETTINGS": released}
+    update_raft_config(SETTINGS=released)
     return index
 
 

@@ -44,8 +44,8 @@ def test_any_request_to_the_web_server_starts_the_standby(node, client, rf, monk
 
 
 @pytest.mark.parametrize("is_on", [True, False])
-def test_standby_can_be_turned_off(raft_settings, settings, monkeypatch, is_on):
-    settings.RAFT_CONFIG = {**raft_settings, "STANDBY_DRIVER": is_on}
+def test_standby_can_be_turned_off(raft_settings, set_raft_config, monkeypatch, is_on):
+    set_raft_config(raft_settings, STANDBY_DRIVER=is_on)
     monkeypatch.setattr(StandbyDriver, "_run", lambda _: None)
     driver = StandbyDriver()
     driver.start()
@@ -62,9 +62,9 @@ def test_standby_does_nothing_while_the_driver_works(leader, standby, monkeypatc
 
 
 def test_idle_process_has_the_latest_values_when_the_database_fails(
-    leader, standby, settings, monkeypatch
+    leader, standby, update_raft_config, monkeypatch
 ):
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"LIMIT": Setting(10)}}
+    update_raft_config(SETTINGS={"LIMIT": Setting(10)})
     monkeypatch.setattr(standby, "_time_left_to_driver", lambda _node: 1.0)
     store(LIMIT=20)
     assert config.LIMIT == 20
@@ -75,9 +75,9 @@ def test_idle_process_has_the_latest_values_when_the_database_fails(
 
 
 def test_idle_process_loads_changes_again_after_a_read_has_failed(
-    leader, standby, settings, monkeypatch
+    leader, standby, update_raft_config, monkeypatch
 ):
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"LIMIT": Setting(10)}}
+    update_raft_config(SETTINGS={"LIMIT": Setting(10)})
     monkeypatch.setattr(standby, "_time_left_to_driver", lambda _node: 1.0)
     assert config.LIMIT == 10
     store(LIMIT=20)
@@ -90,9 +90,9 @@ def test_idle_process_loads_changes_again_after_a_read_has_failed(
 
 
 def test_idle_process_loads_a_change_that_another_machine_of_its_node_has_applied(
-    leader, standby, settings, monkeypatch
+    leader, standby, update_raft_config, monkeypatch
 ):
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"LIMIT": Setting(10)}}
+    update_raft_config(SETTINGS={"LIMIT": Setting(10)})
     monkeypatch.setattr(standby, "_time_left_to_driver", lambda _node: 0.0)
     monkeypatch.setattr(leader, "due_in", lambda _state: 1.0)
     store(LIMIT=20)

@@ -22,9 +22,9 @@ pytestmark = pytest.mark.django_db(transaction=True)
 
 
 @pytest.fixture(autouse=True)
-def _single(settings, tmp_path):
+def _single(set_raft_config, tmp_path):
     declared = {"LIMIT": Setting(10)}
-    settings.RAFT_CONFIG = {"SETTINGS": declared, "VERSION_FILE": str(tmp_path / "version")}
+    set_raft_config(SETTINGS=declared, VERSION_FILE=str(tmp_path / "version"))
 
 
 @pytest.fixture
@@ -66,12 +66,12 @@ def test_idle_process_has_the_latest_values_when_the_database_fails():
         assert config.LIMIT == 30
 
 
-def test_new_release_corrects_what_is_stored_without_a_write(settings):
+def test_new_release_corrects_what_is_stored_without_a_write(update_raft_config):
     config.LIMIT = Conditional(10, {"50 %": 20})
     stored = StoredValue.objects.filter(name="LIMIT")
     stored.update(text='{"if":[["50 %",20]],"type":"int","value":10}')  # by an earlier release
     renamed = {"MOST": Setting(10, renamed_from=("LIMIT",))}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": renamed}
+    update_raft_config(SETTINGS=renamed)
     work = TimedWork()
     eventually(lambda: work.do_what_is_due() or salt_in(stored.get().text))
 
@@ -79,8 +79,10 @@ def test_new_release_corrects_what_is_stored_without_a_write(settings):
 @pytest.mark.parametrize(
     "given", [{"STANDBY_DRIVER": False}, {"NODE_ID": "a", "PEERS": URLS, "SECRETS": SECRETS}]
 )
-def test_no_thread_keeps_time_if_that_is_off_or_the_node_has_peers(settings, web_processes, given):
-    settings.RAFT_CONFIG = given
+def test_no_thread_keeps_time_if_that_is_off_or_the_node_has_peers(
+    set_raft_config, web_processes, given
+):
+    set_raft_config(given)
     web_processes[0].start(has_request=True)
     assert not refresher_of(get_config()).worker.jobs
 

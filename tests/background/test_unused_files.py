@@ -22,9 +22,9 @@ PLACES = (StoredValue, Change, ScheduledChange, PlanRecord)
 
 
 @pytest.fixture
-def site(settings, tmp_path, transactional_db):
+def site(set_raft_config, tmp_path, transactional_db):
     declared = {"TERMS": Setting(None, type="file")}
-    settings.RAFT_CONFIG = {"SETTINGS": declared, "VERSION_FILE": str(tmp_path / "version")}
+    set_raft_config(SETTINGS=declared, VERSION_FILE=str(tmp_path / "version"))
 
 
 def upload(text, **options):

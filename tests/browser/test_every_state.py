@@ -33,8 +33,8 @@ NUMBER_BEFORE_SIGN = """step => {
 }"""
 
 
-def test_pages_pass_axe_and_fit_in_each_language(visit, settings, axe):
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": every_state.SETTINGS}
+def test_pages_pass_axe_and_fit_in_each_language(visit, settings, update_raft_config, axe):
+    update_raft_config(SETTINGS=every_state.SETTINGS)
     every_state.fill()
     found = {}
     for language, scheme, width in LOOKS:

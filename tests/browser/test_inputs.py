@@ -85,13 +85,13 @@ PLAIN = {
 
 
 @pytest.fixture
-def declare(settings, tmp_path):
+def declare(set_raft_config, tmp_path):
     def declare(**more):
-        settings.RAFT_CONFIG = {
-            "SETTINGS": {**PLAIN, **more},
-            "VERSION_FILE": str(tmp_path / "version"),
-            "ENCRYPTION_KEYS": ["for the tests only, and long enough for that"],
-        }
+        set_raft_config(
+            SETTINGS={**PLAIN, **more},
+            VERSION_FILE=str(tmp_path / "version"),
+            ENCRYPTION_KEYS=["for the tests only, and long enough for that"],
+        )
 
     declare()
     return declare

@@ -93,8 +93,10 @@ def test_five_names_have_an_input_each_and_a_sixth_makes_them_a_list(open_rule):
     assert stored_values() == [*customers(5), "ada"]
 
 
-def test_list_outlasts_a_search_and_a_look_at_other_attributes_and_comparisons(open_rule, settings):
-    settings.RAFT_CONFIG = settings.RAFT_CONFIG | {"CONTEXT": lambda _request: {"company": None}}
+def test_list_outlasts_a_search_and_a_look_at_other_attributes_and_comparisons(
+    open_rule, update_raft_config
+):
+    update_raft_config(CONTEXT=lambda _request: {"company": None})
     ada = open_rule(customers(30), attribute="company")
     for comparison in ("has a value", "is not", "is one of"):
         ada.page.get_by_label("Comparison").select_option(comparison)

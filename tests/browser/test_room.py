@@ -15,9 +15,11 @@ PHONE = {"width": 375, "height": 667}
 
 
 @pytest.mark.parametrize("language", ["en", "de"])
-def test_bar_of_three_scheduled_settings_takes_a_third_of_a_phone(visit, settings, axe, language):
+def test_bar_of_three_scheduled_settings_takes_a_third_of_a_phone(
+    visit, settings, update_raft_config, axe, language
+):
     settings.LANGUAGE_CODE = language
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "STANDBY_DRIVER": True}
+    update_raft_config(STANDBY_DRIVER=True)
     ada = visit(viewport=PHONE)
     ada.goto(LIST)
     ada.type(LIMIT="20", FEE="0", BANNER="Buses replace trains")

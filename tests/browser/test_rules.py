@@ -122,10 +122,10 @@ def test_feature_goes_to_staff_to_a_tenth_is_stopped_resumed_and_given_to_all(vi
 
 
 def test_rule_whose_group_is_gone_is_marked_and_a_test_for_a_value_needs_no_input(
-    visit, declare, settings
+    visit, declare, update_raft_config
 ):
     declare(CHECKOUT=Setting(default=False), TITLE=Setting("Shop"))
-    settings.RAFT_CONFIG = settings.RAFT_CONFIG | {"CONTEXT": lambda _request: {"company": None}}
+    update_raft_config(CONTEXT=lambda _request: {"company": None})
     config.CHECKOUT = Conditional(value=False, when={"group is Earlybirds": True})
     ada = visit()
     ada.goto(LIST)

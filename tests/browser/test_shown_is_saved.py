@@ -78,9 +78,9 @@ FORMS = {
 
 
 @pytest.fixture
-def ada(visit, declare, settings):
+def ada(visit, declare, update_raft_config):
     declare(RATE=Setting(1.0, group="Rates"), FLAG=Setting(default=False))
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "CONTEXT": lambda _: {"orders": 1, "land": ""}}
+    update_raft_config(CONTEXT=lambda _: {"orders": 1, "land": ""})
     config.FEE = Conditional(Decimal(5), {"staff": Decimal(0), "language is de": Decimal(3)})
     person = visit()
     person.page.on("dialog", lambda dialog: dialog.accept())

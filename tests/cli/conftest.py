@@ -95,13 +95,13 @@ def run(*words, command="raft_config"):
 
 
 @pytest.fixture(autouse=True)
-def node(settings, tmp_path, transactional_db):
-    settings.RAFT_CONFIG = {
-        "NODE_ID": "a",
-        "CLUSTER_ID": "shop",
-        "SETTINGS": SETTINGS,
-        "VERSION_FILE": str(tmp_path / "version"),
-    }
+def node(settings, set_raft_config, tmp_path, transactional_db):
+    set_raft_config(
+        NODE_ID="a",
+        CLUSTER_ID="shop",
+        SETTINGS=SETTINGS,
+        VERSION_FILE=str(tmp_path / "version"),
+    )
     settings.TIME_ZONE = "UTC"
 
 
@@ -136,15 +136,15 @@ def project(tmp_path):
 
 
 @pytest.fixture
-def site(settings, monkeypatch, tmp_path):
+def site(settings, update_raft_config, monkeypatch, tmp_path):
     """The models of a site with waffle. It has no admin, because waffle would register with it."""
     monkeypatch.chdir(tmp_path)  # a dry run searches the project's code
     contrib = [f"django.contrib.{name}" for name in ("contenttypes", "auth", "sessions")]
     settings.WAFFLE_FLAG_MODEL = "waffle_site.Flag"
-    settings.RAFT_CONFIG = settings.RAFT_CONFIG | {
-        "SETTINGS": {name: Setting(default=False) for name in ("NEW_CHECKOUT", "FOR_ALL", "PLAN")},
-        "CONTEXT": f"{WAFFLE_APP}.pages.context",
-    }
+    update_raft_config(
+        SETTINGS={name: Setting(default=False) for name in ("NEW_CHECKOUT", "FOR_ALL", "PLAN")},
+        CONTEXT=f"{WAFFLE_APP}.pages.context",
+    )
     with override_settings(INSTALLED_APPS=[*contrib, "raft_config", "waffle", WAFFLE_APP]):
         apps.clear_cache()  # or users would not know their flags
         names = ("waffle.Switch", "waffle.Sample", "waffle_site.Customer", "waffle_site.Flag")

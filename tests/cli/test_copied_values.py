@@ -85,7 +85,7 @@ def notes_on(files):
 
 
 @pytest.mark.usefixtures("constance_site")
-def test_dry_run_lists_each_use_of_dir_and_its_advice_gives_what_constance_gave(settings):
+def test_dry_run_lists_each_use_of_dir_and_its_advice_gives_what_constance_gave(update_raft_config):
     code = [
         "import constance, inspect; from constance import config as live; from shop import app",
         "{name: getattr(live, name) for name in dir(live)}",
@@ -98,7 +98,7 @@ def test_dry_run_lists_each_use_of_dir_and_its_advice_gives_what_constance_gave(
     assert list(notes) == [f"views.py:{line}" for line in (2, 3, 4, 5)]
     assert all("Write list(config)" in note for note in notes.values())
 
-    settings.RAFT_CONFIG = settings.RAFT_CONFIG | {"SETTINGS": constance.CONFIG}
+    update_raft_config(SETTINGS=constance.CONFIG)
     assert list(config) == dir(LazyConfig())
     assert "set" in dir(config)
 
@@ -156,12 +156,12 @@ def test_dry_run_lists_each_permission_of_constance_that_the_code_names():
 
 
 @pytest.mark.usefixtures("constance_site")
-def test_secret_that_differs_from_constance_is_named_but_not_shown(settings):
+def test_secret_that_differs_from_constance_is_named_but_not_shown(update_raft_config):
     constance.CONFIG["KEY"] = ("", "")
-    settings.RAFT_CONFIG = settings.RAFT_CONFIG | {
-        "SETTINGS": {"MAX_ITEMS": (30, ""), "KEY": Setting("", secret=True)},
-        "ENCRYPTION_KEYS": ["0123456789abcdefghijklmnopqrstuvwxyzABCDEFG"],
-    }
+    update_raft_config(
+        SETTINGS={"MAX_ITEMS": (30, ""), "KEY": Setting("", secret=True)},
+        ENCRYPTION_KEYS=["0123456789abcdefghijklmnopqrstuvwxyzABCDEFG"],
+    )
     config.KEY = "our sesame"
     LazyConfig().KEY = "their sesame"
 

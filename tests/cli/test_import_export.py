@@ -195,19 +195,16 @@ def test_file_that_is_no_text_or_no_json_is_refused(tmp_path):
 # -- what is stored and not declared
 
 
-def test_diff_shows_names_that_nobody_declares_any_more(settings):
+def test_diff_shows_names_that_nobody_declares_any_more(update_raft_config):
     first = run("set", "MAX_ITEMS=30", "--json").json["index"]
     second = run("set", "NOTE=x", "--json").json["index"]
-    settings.RAFT_CONFIG = {
-        **settings.RAFT_CONFIG,
-        "SETTINGS": {"MAX_ITEMS": SETTINGS["MAX_ITEMS"]},
-    }
+    update_raft_config(SETTINGS={"MAX_ITEMS": SETTINGS["MAX_ITEMS"]})
     assert run("diff", first, second, "--json").json == {"NOTE": {"to": "x"}}
     assert len(run("diff", first, second).lines) == 1
 
 
-def test_value_that_this_release_cannot_read_is_shown_as_it_is_stored(settings, file):
+def test_value_that_this_release_cannot_read_is_shown_as_it_is_stored(update_raft_config, file):
     run("set", "NOTE=x")
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"NOTE": Setting(5)}}
+    update_raft_config(SETTINGS={"NOTE": Setting(5)})
     assert StoredValue.objects.get().text == '{"type":"text","value":"x"}'
     assert run("diff", file(NOTE=("int", 6)), "--json").json["NOTE"]["to"] == 6

@@ -37,10 +37,10 @@ FILES = "raft_config:files"
 
 
 @pytest.fixture
-def deploy(settings):
+def deploy(update_raft_config):
     def deploy(keys=(OLD_KEY,), **declared):
         changed = {"SETTINGS": declared, "ENCRYPTION_KEYS": list(keys)}
-        settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, **changed}
+        update_raft_config(changed)
 
     return deploy
 

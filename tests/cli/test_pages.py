@@ -62,10 +62,10 @@ class Shell:
 
 @pytest.mark.slow
 def test_every_session_of_the_page_prints_what_the_page_says(
-    settings, stdin, tmp_path, monkeypatch
+    update_raft_config, stdin, tmp_path, monkeypatch
 ):
     monkeypatch.chdir(tmp_path)
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": SETTINGS}
+    update_raft_config(SETTINGS=SETTINGS)
     shell = Shell(stdin)
     found = list(sessions("cli.md"))
     assert len(found) > 10
@@ -81,7 +81,7 @@ def require_same(command, expected, printed):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("page", ["conditions.md", "openfeature.md", "rollouts.md"])
-def test_page_on_conditions_runs_from_top_to_bottom(settings, stdin, page):
+def test_page_on_conditions_runs_from_top_to_bottom(settings, update_raft_config, stdin, page):
     User.objects.create_user("ada", is_staff=True)
     names = {}
     for block in re.findall(
@@ -90,10 +90,9 @@ def test_page_on_conditions_runs_from_top_to_bottom(settings, stdin, page):
         first, text = block.removesuffix("```").split("\n", 1)
         if first == "```python":
             exec(text, names)  # noqa: S102 - our own page
-            settings.RAFT_CONFIG = {
-                **settings.RAFT_CONFIG,
-                "SETTINGS": names["RAFT_CONFIG"].get("SETTINGS", settings.RAFT_CONFIG["SETTINGS"]),
-            }
+            update_raft_config(
+                SETTINGS=names["RAFT_CONFIG"].get("SETTINGS", settings.RAFT_CONFIG["SETTINGS"])
+            )
             continue
         for example in text.split("$ ")[1:]:
             command, _, expected = example.replace("\\\n", "").partition("\n")

@@ -34,18 +34,18 @@ def test_only_the_rules_that_go_are_named(command, expected):
     assert [line for line in ended.lines if "removes" in line] == expected
 
 
-def test_removed_rule_of_a_password_is_masked(settings):
+def test_removed_rule_of_a_password_is_masked(update_raft_config):
     password = Setting("none", type=lambda: forms.CharField(widget=forms.PasswordInput))
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"KEY": password}}
+    update_raft_config(SETTINGS={"KEY": password})
     config.KEY = Conditional("live", {"staff": "sandbox", "10 %": "trial"})
     ended = run("set", "KEY", "live", "--when", "10 %", "trial")
     assert ended.lines[2:] == ["This removes a rule of KEY: staff: ********"]
 
 
-def test_removed_rule_is_named_even_if_its_value_cannot_be_read(settings):
+def test_removed_rule_is_named_even_if_its_value_cannot_be_read(update_raft_config):
     def declare(members):
         provider = Enum("Provider", {name: name for name in members})
-        settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"PAY": Setting(provider.cash)}}
+        update_raft_config(SETTINGS={"PAY": Setting(provider.cash)})
 
     declare(["cash", "card"])
     assert run("set", "PAY", "cash", "--when", "staff", "card").code == 0

@@ -94,9 +94,9 @@ def test_mistake_is_refused(words, problem):
 
 
 @pytest.mark.parametrize("dry_run", [(), ("--dry-run",)])
-def test_rollout_of_a_masked_setting_is_announced_as_watched(settings, dry_run):
+def test_rollout_of_a_masked_setting_is_announced_as_watched(update_raft_config, dry_run):
     masked = Setting("old-tulip", type=lambda: forms.CharField(widget=forms.PasswordInput))
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"WORD": masked}}
+    update_raft_config(SETTINGS={"WORD": masked})
     run("set", "WORD", "tulip", "--when", "staff", "staff-tulip")
     said = run("rollout", "WORD", "new-tulip", "--step", "10 %", "1h", *dry_run).out
     assert "To pass, step 1 needs about" in said

@@ -18,15 +18,14 @@ WORD = "hunter2"
 
 
 @pytest.fixture(autouse=True)
-def keys(settings):
+def keys(update_raft_config):
     """A function that rotates the keys."""
 
     def rotate(*keys, **declared):
-        settings.RAFT_CONFIG = {
-            **settings.RAFT_CONFIG,
-            "SETTINGS": {**SETTINGS, "API_KEY": Setting("", secret=True), **declared},
-            "ENCRYPTION_KEYS": list(keys),
-        }
+        update_raft_config(
+            SETTINGS={**SETTINGS, "API_KEY": Setting("", secret=True), **declared},
+            ENCRYPTION_KEYS=list(keys),
+        )
 
     rotate(OLD_KEY)
     return rotate

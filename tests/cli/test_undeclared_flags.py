@@ -22,14 +22,13 @@ LOAD = "{% load i18n raft_config %}\n"
 
 
 @pytest.fixture(autouse=True)
-def _project(node, settings, monkeypatch, tmp_path):
-    settings.RAFT_CONFIG = {
-        **settings.RAFT_CONFIG,
-        "SETTINGS": {
+def _project(node, update_raft_config, monkeypatch, tmp_path):
+    update_raft_config(
+        SETTINGS={
             "NEW_CHECKOUT": Setting(default=False, renamed_from="PAY", permanent=True),
             "STAGE": Setting("off", choices=[("off", "Off"), ("on", "On")], permanent=True),
-        },
-    }
+        }
+    )
     monkeypatch.chdir(tmp_path)
     Path("manage.py").touch()
 
@@ -101,8 +100,10 @@ def test_other_keyword_argument_is_not_taken_for_the_name_of_the_flag():
         Setting("closed", type=lambda: forms.ChoiceField(choices=[("closed", "Closed")])),
     ],
 )
-def test_choice_that_is_read_as_a_flag_gets_a_warning_but_does_not_fail_unused(settings, setting):
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"STAGE": setting}}
+def test_choice_that_is_read_as_a_flag_gets_a_warning_but_does_not_fail_unused(
+    update_raft_config, setting
+):
+    update_raft_config(SETTINGS={"STAGE": setting})
     Path("views.py").write_text(IMPORTS + "flag_required('!stage')\nown_flag_is_active('stage')")
     (warning,) = deployment_messages()
     assert warning.obj == "views.py:2"
@@ -119,8 +120,8 @@ def test_choice_that_is_read_as_a_flag_gets_a_warning_but_does_not_fail_unused(s
         Setting(["a"], choices=[("a", "A")]),
     ],
 )
-def test_other_setting_that_is_read_as_a_flag_gets_no_warning(settings, setting):
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"BANNER": setting}}
+def test_other_setting_that_is_read_as_a_flag_gets_no_warning(update_raft_config, setting):
+    update_raft_config(SETTINGS={"BANNER": setting})
     Path("views.py").write_text(IMPORTS + "flag_required('banner')")
     assert reported() == []
 

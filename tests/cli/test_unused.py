@@ -22,9 +22,9 @@ BEGIN = dt.datetime(2100, 1, 1, 12, tzinfo=dt.timezone.utc)
 
 
 @pytest.fixture
-def declare(settings):
+def declare(update_raft_config):
     def declare(**declared):
-        settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+        update_raft_config(SETTINGS=declared)
 
     return declare
 

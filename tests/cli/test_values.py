@@ -47,12 +47,9 @@ def call(*words):
 
 
 @pytest.fixture
-def secret(settings):
+def secret(update_raft_config):
     """A setting whose value must not be seen."""
-    settings.RAFT_CONFIG = {
-        **settings.RAFT_CONFIG,
-        "SETTINGS": {**SETTINGS, "API_KEY": Setting("hidden-default", secret=True)},
-    }
+    update_raft_config(SETTINGS={**SETTINGS, "API_KEY": Setting("hidden-default", secret=True)})
 
 
 # -- list and get
@@ -100,15 +97,14 @@ def test_list_as_json_tells_scripts_everything_of_a_setting():
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("name", "value"), VALUES)
-def test_what_get_prints_set_takes_as_the_same_value(name, value, settings, stdin):
-    settings.RAFT_CONFIG = {
-        **settings.RAFT_CONFIG,
-        "SETTINGS": {
+def test_what_get_prints_set_takes_as_the_same_value(name, value, update_raft_config, stdin):
+    update_raft_config(
+        SETTINGS={
             **SETTINGS,
             "NOTHING": Setting(None, type=int),
             "OPENED_AT": Setting(dt.datetime(2020, 1, 1, tzinfo=dt.timezone.utc)),
-        },
-    }
+        }
+    )
     config.set(name, value)
     printed = run("get", name).out
     config.reset(name)
@@ -364,9 +360,11 @@ def test_change_is_not_reported_as_refused_because_its_value_cannot_be_printed()
         call_command("raft_config", "get", "SITE_NAME", stdout=out)
 
 
-def test_file_is_named_by_its_path_at_the_prompt_and_for_a_condition(settings, stdin, tmp_path):
+def test_file_is_named_by_its_path_at_the_prompt_and_for_a_condition(
+    update_raft_config, stdin, tmp_path
+):
     declared = {"TERMS": Setting(None, type="file")}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    update_raft_config(SETTINGS=declared)
     for name in ("all.txt", "staff.txt"):
         (tmp_path / name).write_text(name)
     stdin(f"{tmp_path / 'all.txt'}\n", is_terminal=True)
@@ -405,9 +403,11 @@ def test_single_site_reads_no_word_of_raft(capsys):
         ("int", "1, 2", "[1, 2]"),
     ],
 )
-def test_items_of_a_list_are_written_as_single_values_are(settings, item_type, typed, shown):
+def test_items_of_a_list_are_written_as_single_values_are(
+    update_raft_config, item_type, typed, shown
+):
     declared = {"ITEMS": Setting([], type=f"list[{item_type}]")}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    update_raft_config(SETTINGS=declared)
     assert run("set", "ITEMS", typed).lines[0] == f"ITEMS = {shown}"
     assert "__type__" not in run("history").out + run("list").out
     items = config.ITEMS

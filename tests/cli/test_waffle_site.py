@@ -107,8 +107,8 @@ def test_second_import_compares_the_rules_too(site):
 
 
 @pytest.mark.usefixtures("flag")
-def test_attribute_that_the_project_lacks_points_to_context(settings):
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "CONTEXT": lambda _request: {}}
+def test_attribute_that_the_project_lacks_points_to_context(update_raft_config):
+    update_raft_config(CONTEXT=lambda _request: {})
     assert 'come from RAFT_CONFIG["CONTEXT"]' in run("import_waffle", *TENANTS).error
 
 

@@ -100,8 +100,8 @@ def test_copy_sends_nothing_but_its_question_and_stores_nothing(restart, peers, 
     assert {call[:3] for call in peers.calls} == {("a", URLS["a"], "ping")}
 
 
-def test_copy_asks_the_agreed_url_whatever_its_own_settings_say(restart, peers, settings):
-    settings.RAFT_CONFIG = {"URL": "http://staging.test/raft"}
+def test_copy_asks_the_agreed_url_whatever_its_own_settings_say(restart, peers, set_raft_config):
+    set_raft_config(URL="http://staging.test/raft")
     node = restart("refuses")
     with pytest.raises(CopiedDatabaseError, match="is a copy"):
         submit(Command("request", {"COLOUR": '"blue"'}))

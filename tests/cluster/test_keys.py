@@ -20,10 +20,10 @@ SETTINGS = {"KEY": Setting("", secret=True), "LIMIT": Setting(1)}
 
 
 @pytest.fixture
-def use(settings, tmp_path):
+def use(set_raft_config, tmp_path):
     def use_keys(*keys):
         base = {"SETTINGS": SETTINGS, "VERSION_FILE": str(tmp_path / "version")}
-        settings.RAFT_CONFIG = {**base, "ENCRYPTION_KEYS": keys}
+        set_raft_config(base, ENCRYPTION_KEYS=keys)
 
     use_keys(OLD)
     return use_keys
@@ -61,13 +61,15 @@ def test_scheduled_secret_is_reported_before_it_is_due(use):
     assert health.check().is_ready
 
 
-def test_scheduled_secret_needs_no_key_where_the_environment_decides(use, settings, monkeypatch):
+def test_scheduled_secret_needs_no_key_where_the_environment_decides(
+    use, update_raft_config, monkeypatch
+):
     config.set("KEY", "sk_1", apply_at=timezone.now() + timedelta(days=1))
     use(NEW)
     assert describe(get_node()).lacks_key
     monkeypatch.setenv("SHOP_KEY", "sk_2")
     declared = {"KEY": Setting("", secret=True, env="SHOP_KEY")}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    update_raft_config(SETTINGS=declared)
     assert not describe(get_node()).lacks_key
 
 
@@ -88,12 +90,12 @@ def test_backup_from_before_a_rotation_needs_its_key_or_force(use, tmp_path, mon
 
 class TestAmongPeers:
     @pytest.fixture
-    def raft_settings(self, raft_settings, settings):
-        settings.RAFT_CONFIG = {
-            **raft_settings,
-            "SETTINGS": SETTINGS,
-            "ENCRYPTION_KEYS": [NEW, OLD],
-        }
+    def raft_settings(self, raft_settings, settings, set_raft_config):
+        set_raft_config(
+            raft_settings,
+            SETTINGS=SETTINGS,
+            ENCRYPTION_KEYS=[NEW, OLD],
+        )
         return settings.RAFT_CONFIG
 
     def test_secret_is_refused_while_a_member_lacks_its_key(self, leader, peers):

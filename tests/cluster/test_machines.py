@@ -21,10 +21,10 @@ ALARMS = ("machine-differs", "disagreement")
 
 
 @pytest.fixture
-def raft_settings(raft_settings, settings, monkeypatch):
+def raft_settings(raft_settings, set_raft_config, monkeypatch):
     monkeypatch.setattr(Words, "mailed", [], raising=False)
     machines = {"words": f"{Words.__module__}.Words"}
-    settings.RAFT_CONFIG = {**raft_settings, "STATE_MACHINES": machines}
+    set_raft_config(raft_settings, STATE_MACHINES=machines)
 
 
 @pytest.fixture

@@ -439,9 +439,9 @@ def test_builds_with_the_same_number_are_told_apart_by_their_protocol(node):
     ],
 )
 def test_scheduled_change_that_nothing_applies_on_time_is_reported(
-    node, settings, due_in, is_driven, code
+    node, update_raft_config, due_in, is_driven, code
 ):
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "STANDBY_DRIVER": False}
+    update_raft_config(STANDBY_DRIVER=False)
     age = 1.0 if is_driven else None
     here = replace(
         composed(members="a").here, next_change_in_seconds=due_in, driver_age_seconds=age

@@ -80,8 +80,8 @@ def test_node_says_to_migrate_if_the_row_lacks_a_column(leader, watching):
 
 
 @pytest.fixture
-def single_site(settings, tmp_path, transactional_db):
-    settings.RAFT_CONFIG = {"SETTINGS": {"LIMIT": Setting(1)}, "VERSION_FILE": tmp_path / "v"}
+def single_site(set_raft_config, tmp_path, transactional_db):
+    set_raft_config(SETTINGS={"LIMIT": Setting(1)}, VERSION_FILE=tmp_path / "v")
     config.LIMIT = 2
     return get_node()
 

@@ -72,11 +72,11 @@ def database(monkeypatch, tmp_path):
 
 
 @pytest.fixture
-def ids(settings, database, django_db_blocker):
+def ids(set_raft_config, database, django_db_blocker):
     """Run all checks of the app under a RAFT_CONFIG; with live=True as `check --database node`."""
 
     def found(config=CLUSTER, *, live=False):
-        settings.RAFT_CONFIG = config
+        set_raft_config(config)
         with django_db_blocker.unblock():
             messages = run_checks(tags=["raft_config"], databases=["node"] if live else [])
         for message in messages:
@@ -111,9 +111,9 @@ def test_connections_that_are_not_kept_are_reported_as_a_hint(database, ids):
     assert "I030" not in ids(ALONE)  # no peer sends it anything
 
 
-def test_hint_to_keep_connections_to_a_server_says_how_many_that_takes(database, settings):
+def test_hint_to_keep_connections_to_a_server_says_how_many_that_takes(database, set_raft_config):
     database(**POSTGRESQL, CONN_MAX_AGE=0)
-    settings.RAFT_CONFIG = CLUSTER
+    set_raft_config(CLUSTER)
     (message,) = entry_checks.check_connections_are_kept(get_config())
     assert "max_connections must be above workers * (threads + 10)" in message.hint
     assert '"pool"' in message.hint
@@ -219,11 +219,11 @@ def test_files_need_the_urls_of_the_app(ids, settings):
 
 
 def test_a_variable_that_cannot_be_read_is_named_and_a_secret_in_it_is_not_shown(
-    settings, database, monkeypatch
+    set_raft_config, database, monkeypatch
 ):
     monkeypatch.setenv("RAFT_CONFIG_TEST_DAY", "hunter2")
     day = Setting(None, type="date", env="RAFT_CONFIG_TEST_DAY", secret=True)
-    settings.RAFT_CONFIG = {**CLUSTER, "SETTINGS": {"DAY": day}, "ENCRYPTION_KEYS": [KEY]}
+    set_raft_config(CLUSTER, SETTINGS={"DAY": day}, ENCRYPTION_KEYS=[KEY])
     (message,) = run_checks(tags=["raft_config"], databases=[])
     assert "RAFT_CONFIG_TEST_DAY" in message.msg
     assert "DAY" in message.msg
@@ -240,8 +240,8 @@ def test_raft_config_as_a_whole_may_be_wrong(ids):
     assert ids(["NODE_ID"]) == ["E001"]
 
 
-def test_every_wrong_setting_is_reported(settings, ids):
-    settings.RAFT_CONFIG = {**CLUSTER, "SETTINGS": {"A": 5, "B": 6, "C": (7, "")}}
+def test_every_wrong_setting_is_reported(set_raft_config, ids):
+    set_raft_config(CLUSTER, SETTINGS={"A": 5, "B": 6, "C": (7, "")})
     messages = run_checks(tags=["raft_config"], databases=[])
     assert [message.id for message in messages] == ["raft_config.E005"] * 2
 
@@ -422,9 +422,9 @@ def test_only_a_cluster_is_refused_on_windows(ids, monkeypatch):
     assert (ids(ALONE), ids(CLUSTER)) == ([], ["E046"])
 
 
-def test_without_routers_the_default_database_is_right(ids, settings):
+def test_without_routers_the_default_database_is_right(ids, settings, set_raft_config):
     settings.DATABASE_ROUTERS = []
-    settings.RAFT_CONFIG = {}
+    set_raft_config()
     messages = run_checks(tags=["raft_config"], databases=[])
     assert "raft_config.E015" not in {message.id for message in messages}
 
@@ -495,10 +495,10 @@ def test_a_database_without_autocommit_is_refused(ids, database):
     ],
 )
 def test_sqlite_with_the_wal_reset_fault_is_named_for_a_deployment(
-    settings, database, monkeypatch, tmp_path, *, version, found
+    set_raft_config, database, monkeypatch, tmp_path, *, version, found
 ):
     monkeypatch.chdir(tmp_path)  # other deployment checks search the project's code
-    settings.RAFT_CONFIG = ALONE
+    set_raft_config(ALONE)
     monkeypatch.setattr("sqlite3.sqlite_version_info", version)
     messages = run_checks(tags=["raft_config"], databases=[], include_deployment_checks=True)
     assert [message.id.removeprefix("raft_config.") for message in messages] == found
@@ -581,8 +581,8 @@ def grave_ids():
 
 @pytest.mark.skipif(connection.vendor != "postgresql", reason="asks a real PostgreSQL")
 @pytest.mark.django_db
-def test_a_real_postgresql_says_whether_it_waits_for_the_disk(settings):
-    settings.RAFT_CONFIG = {**CLUSTER, "DATABASE": "default"}
+def test_a_real_postgresql_says_whether_it_waits_for_the_disk(settings, set_raft_config):
+    set_raft_config(CLUSTER, DATABASE="default")
     settings.DATABASE_ROUTERS = []
     for value, found in (("off", ["raft_config.E013"]), ("on", [])):
         with connection.cursor() as cursor:
@@ -591,8 +591,8 @@ def test_a_real_postgresql_says_whether_it_waits_for_the_disk(settings):
 
 
 @pytest.mark.django_db
-def test_tables_of_another_node_are_refused(settings):
-    settings.RAFT_CONFIG = {**CLUSTER, "DATABASE": "default"}
+def test_tables_of_another_node_are_refused(settings, set_raft_config):
+    set_raft_config(CLUSTER, DATABASE="default")
     settings.DATABASE_ROUTERS = []
     assert grave_ids() == []
     Node.objects.create(**encode_state(new_node("a", Configuration())))
@@ -602,13 +602,15 @@ def test_tables_of_another_node_are_refused(settings):
 
 
 @pytest.mark.django_db
-def test_lone_node_whose_id_follows_the_host_name_is_named_once_others_can_join(settings):
-    settings.RAFT_CONFIG = {"NODE_ID": "new-host", "DATABASE": "default"}
+def test_lone_node_whose_id_follows_the_host_name_is_named_once_others_can_join(
+    settings, set_raft_config, update_raft_config
+):
+    set_raft_config(NODE_ID="new-host", DATABASE="default")
     settings.DATABASE_ROUTERS = []
     configuration = initial_configuration([Member("old-host")])
     Node.objects.create(**encode_state(new_node("old-host", configuration)))
     assert not list(live.check_tables_are_our_own(get_config()))
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "URL": THREE["a"], "SECRETS": [SECRET]}
+    update_raft_config(URL=THREE["a"], SECRETS=[SECRET])
     [found] = live.check_tables_are_our_own(get_config())
     assert (found.id, found.is_serious()) == ("raft_config.W018", False)
     assert "Set NODE_ID to 'old-host' before other nodes join it" in found.hint
@@ -625,11 +627,11 @@ def test_lone_node_whose_id_follows_the_host_name_is_named_once_others_can_join(
         ("", "etcd", []),
     ],
 )
-def test_tables_of_another_engine_are_refused(settings, voters, engine, found):
+def test_tables_of_another_engine_are_refused(settings, set_raft_config, voters, engine, found):
     settings.DATABASE_ROUTERS = []
     members = Configuration(tuple(map(Member, voters)))
     Node.objects.create(**encode_state(new_node("a", members)))
-    settings.RAFT_CONFIG = {"NODE_ID": "a", "ENGINE": engine, "ETCD": ETCD}
+    set_raft_config(NODE_ID="a", ENGINE=engine, ETCD=ETCD)
     findings = live.check_tables_are_of_the_engine(get_config())
     assert [message.id.removeprefix("raft_config.") for message in findings] == found
 

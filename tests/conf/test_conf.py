@@ -125,8 +125,8 @@ def test_peers_may_come_from_a_callable():
     assert config_of(**{**CLUSTER, "PEERS": path}).peers == THREE
 
 
-def test_what_the_callable_raises_is_not_hidden(settings):
-    settings.RAFT_CONFIG = {**CLUSTER, "PEERS": f"{__name__}.provide_nothing"}
+def test_what_the_callable_raises_is_not_hidden(set_raft_config):
+    set_raft_config(CLUSTER, PEERS=f"{__name__}.provide_nothing")
     with pytest.raises(LookupError, match="the registry is away"):
         get_config()
 
@@ -154,11 +154,11 @@ def test_what_the_project_changes_later_changes_nothing_here():
         assert "d" not in config.peers
 
 
-def test_it_is_built_once_until_the_setting_changes(settings):
-    settings.RAFT_CONFIG = {"NODE_ID": "a"}
+def test_it_is_built_once_until_the_setting_changes(set_raft_config):
+    set_raft_config(NODE_ID="a")
     first = get_config()
     assert get_config() is first
-    settings.RAFT_CONFIG = {"NODE_ID": "b"}
+    set_raft_config(NODE_ID="b")
     assert get_config().node_id == "b"
 
 
@@ -215,8 +215,8 @@ def test_raft_config_must_be_a_dict(settings):
         get_config()
 
 
-def test_a_key_that_is_no_string_is_refused(settings):
-    settings.RAFT_CONFIG = {3: 4}
+def test_a_key_that_is_no_string_is_refused(set_raft_config):
+    set_raft_config({3: 4})
     with pytest.raises(ConfigurationError, match=r"^RAFT_CONFIG\[3\] is not a key"):
         get_config()
 
@@ -395,8 +395,8 @@ def test_a_long_value_is_cut_in_the_message():
 # -- all problems at once
 
 
-def test_problems_tells_everything_that_is_wrong(settings):
-    settings.RAFT_CONFIG = {"NODE_ID": "", "SECRETS": "x", "JON": 1, "ELECTION_TIMEOUT_SECONDS": 0}
+def test_problems_tells_everything_that_is_wrong(set_raft_config):
+    set_raft_config(NODE_ID="", SECRETS="x", JON=1, ELECTION_TIMEOUT_SECONDS=0)
     assert {error.setting for error in problems()} == {
         'RAFT_CONFIG["NODE_ID"]',
         'RAFT_CONFIG["SECRETS"]',
@@ -443,7 +443,7 @@ def test_no_node_may_be_called_as_the_nodes_call_an_etcd():
     assert "'etcd'" in refusal(NODE_ID="etcd")
 
 
-def test_setting_beside_the_keys_is_not_taken_for_a_misspelled_key(settings):
-    settings.RAFT_CONFIG = {"SECRET": Setting("")}
+def test_setting_beside_the_keys_is_not_taken_for_a_misspelled_key(set_raft_config):
+    set_raft_config(SECRET=Setting(""))
     with pytest.raises(ConfigurationError, match="To declare a setting"):
         get_config()

@@ -103,8 +103,8 @@ def test_import_needs_no_settings_and_loads_no_large_library():
 
 
 @pytest.fixture
-def _strict_site(settings):
-    settings.RAFT_CONFIG = from_environment(CLUSTER)
+def _strict_site(settings, set_raft_config):
+    set_raft_config(from_environment(CLUSTER))
     settings.ROOT_URLCONF, settings.ALLOWED_HOSTS = "tests.support.no_urls", ["shop.example.com"]
     common = "django.middleware.common.CommonMiddleware"
     settings.MIDDLEWARE = ["raft_config.middleware.node_urls", common]

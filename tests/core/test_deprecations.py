@@ -40,11 +40,11 @@ def test_old_attribute_has_the_same_value():
         assert Scheduled(3, 1.0, {}, Note(), end_of=2).guard == 2
 
 
-def test_old_argument_is_still_used(settings, tmp_path, transactional_db):
-    settings.RAFT_CONFIG = {
-        "SETTINGS": {"LIMIT": Setting(1)},
-        "VERSION_FILE": str(tmp_path / "version"),
-    }
+def test_old_argument_is_still_used(set_raft_config, tmp_path, transactional_db):
+    set_raft_config(
+        SETTINGS={"LIMIT": Setting(1)},
+        VERSION_FILE=str(tmp_path / "version"),
+    )
     totals = set()
     with advised_to_use("on_progress=..."):
         exchange.plan_import({"LIMIT": 2}, heard=lambda _done, total: totals.add(total))

@@ -19,10 +19,10 @@ pytestmark = needs_etcd
 
 
 @pytest.fixture
-def node(transactional_db, shared_etcd, tmp_path, settings, monkeypatch):
+def node(transactional_db, shared_etcd, tmp_path, set_raft_config, monkeypatch):
     monkeypatch.setattr(Words, "mailed", [], raising=False)
     machines = {"words": f"{Words.__module__}.Words"}
-    settings.RAFT_CONFIG = settings_for(shared_etcd, tmp_path, STATE_MACHINES=machines)
+    set_raft_config(settings_for(shared_etcd, tmp_path, STATE_MACHINES=machines))
     found = get_node()
     replicate("words", "one")
     yield found

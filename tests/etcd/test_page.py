@@ -19,7 +19,7 @@ BLOCK = re.compile(
 )
 
 
-def test_page_runs_from_top_to_bottom(settings, transactional_db, shared_etcd, tmp_path):
+def test_page_runs_from_top_to_bottom(set_raft_config, transactional_db, shared_etcd, tmp_path):
     """`given` says which keys of RAFT_CONFIG the reader has changed before a session."""
     names = {}
     shell = Shell(lambda _: None)
@@ -34,7 +34,7 @@ def test_page_runs_from_top_to_bottom(settings, transactional_db, shared_etcd, t
             forget_everything()
         config |= changed
         file = tmp_path / f"version {config.get('CLUSTER_ID')}"
-        settings.RAFT_CONFIG = {**config, "VERSION_FILE": str(file)}
+        set_raft_config(config, VERSION_FILE=str(file))
         assert [
             message for message in run_checks(tags=["raft_config"]) if message.is_serious()
         ] == []

@@ -92,8 +92,8 @@ FORMATS = [
 
 
 @pytest.fixture(autouse=True)
-def node(settings, tmp_path):
-    settings.RAFT_CONFIG = {"SETTINGS": SETTINGS, "VERSION_FILE": str(tmp_path / "version")}
+def node(set_raft_config, tmp_path):
+    set_raft_config(SETTINGS=SETTINGS, VERSION_FILE=str(tmp_path / "version"))
 
 
 def values_in(content, name=""):
@@ -227,8 +227,8 @@ def test_dump_of_another_settings_app_is_read():
     assert "rows of auth.user" in problem_of(rows("auth.user", {"username": "eve"}))
 
 
-def test_dump_keeps_sections_and_users_apart(settings):
-    settings.RAFT_CONFIG |= {"SETTINGS": {**SETTINGS, "BLOG__NOTE": Setting("")}}
+def test_dump_keeps_sections_and_users_apart(update_raft_config):
+    update_raft_config(SETTINGS={**SETTINGS, "BLOG__NOTE": Setting("")})
     given = [
         {"section": None, "name": "max_items", "raw_value": "25"},
         {"section": None, "name": "max_items", "raw_value": "500", "instance": 1},

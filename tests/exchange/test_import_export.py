@@ -28,12 +28,12 @@ SETTINGS = {
 
 
 @pytest.fixture(autouse=True)
-def node(settings, tmp_path):
-    settings.RAFT_CONFIG = {
-        "CLUSTER_ID": "shop",
-        "SETTINGS": SETTINGS,
-        "VERSION_FILE": str(tmp_path / "version"),
-    }
+def node(set_raft_config, tmp_path):
+    set_raft_config(
+        CLUSTER_ID="shop",
+        SETTINGS=SETTINGS,
+        VERSION_FILE=str(tmp_path / "version"),
+    )
 
 
 def file_of(**values):
@@ -184,12 +184,9 @@ def test_own_export_changes_nothing_although_input_would_be_stored_differently(s
     assert import_export.plan_import({"SITE_NAME": ""}).values == {"SITE_NAME": None}
 
 
-def test_former_name_is_exported_and_imported_as_the_present_one(settings):
+def test_former_name_is_exported_and_imported_as_the_present_one(update_raft_config):
     propose({"MAX_ITEMS": 30})
-    settings.RAFT_CONFIG = {
-        **settings.RAFT_CONFIG,
-        "SETTINGS": {"PAGE_SIZE": Setting(20, renamed_from=("MAX_ITEMS",))},
-    }
+    update_raft_config(SETTINGS={"PAGE_SIZE": Setting(20, renamed_from=("MAX_ITEMS",))})
     exported = import_export.export()
     assert exported["settings"] == {"PAGE_SIZE": {"type": "int", "value": 30}}
     assert import_export.plan_import(exported).unchanged == ("PAGE_SIZE",)
@@ -211,14 +208,16 @@ def test_import_leaves_out_settings_from_the_environment(settings, monkeypatch):
     assert import_export.plan_import(file_of(), prune=True).is_empty
 
 
-def test_values_that_do_not_fit_together_are_refused_before_anything_is_proposed(settings):
+def test_values_that_do_not_fit_together_are_refused_before_anything_is_proposed(
+    update_raft_config,
+):
     def clean(values):
         if values["MAX_ITEMS"] > 50 and values["SITE_NAME"] == "Shop":
             raise ValidationError({"MAX_ITEMS": "Too many for a shop."})
         if values["MAX_ITEMS"] == 13:
             raise ValidationError("Bad luck.")
 
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "CLEAN": clean}
+    update_raft_config(CLEAN=clean)
     propose({"SITE_NAME": "Store"})
     with pytest.raises(InvalidImportError, match="imported: MAX_ITEMS: Too many for a shop"):
         import_export.plan_import(file_of(MAX_ITEMS=("int", 60)), prune=True)

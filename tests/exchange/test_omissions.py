@@ -31,18 +31,18 @@ LEFT_OUT_OF_A_SELECTION = LEFT_OUT | {
 
 
 @pytest.fixture(autouse=True)
-def _declared(settings, tmp_path, transactional_db, monkeypatch):
+def _declared(set_raft_config, tmp_path, transactional_db, monkeypatch):
     monkeypatch.setenv("SHOP_REGION", "north")
-    settings.RAFT_CONFIG = {
-        "SETTINGS": {
+    set_raft_config(
+        SETTINGS={
             **{name: Setting(0) for name in ("LASTING", "UNSET", "DISCOUNT", "FEE")},
             "CHECKOUT": Setting(default=False),
             "TOKEN": Setting("", secret=True),
             "REGION": Setting("", env="SHOP_REGION"),
         },
-        "ENCRYPTION_KEYS": ["for the tests only, and long enough for that"],
-        "VERSION_FILE": str(tmp_path / "version"),
-    }
+        ENCRYPTION_KEYS=["for the tests only, and long enough for that"],
+        VERSION_FILE=str(tmp_path / "version"),
+    )
 
 
 @pytest.fixture
@@ -107,10 +107,10 @@ def test_export_that_leaves_nothing_out_says_nothing(root, caplog):
     assert caplog.messages == []
 
 
-def test_rollout_is_named_only_if_its_setting_is_in_the_file(settings, caplog):
+def test_rollout_is_named_only_if_its_setting_is_in_the_file(update_raft_config, caplog):
     password = Setting("", type=lambda: forms.CharField(widget=forms.PasswordInput))
     declared = {"FEE": Setting(0), "PASSWORD": password}
-    settings.RAFT_CONFIG = settings.RAFT_CONFIG | {"SETTINGS": declared}
+    update_raft_config(SETTINGS=declared)
     rollouts.start("FEE", 5, [("10 %", "1h")])
     rollouts.start("PASSWORD", "hunter2", [("10 %", "1h")])
     viewer = User.objects.create(username="eve", is_staff=True)
@@ -124,18 +124,20 @@ def test_rollout_is_named_only_if_its_setting_is_in_the_file(settings, caplog):
     }
 
 
-def test_stored_value_that_the_environment_overrides_is_named(settings, monkeypatch, caplog):
+def test_stored_value_that_the_environment_overrides_is_named(
+    update_raft_config, monkeypatch, caplog
+):
     config.LASTING = 1
     monkeypatch.setenv("SHOP_LASTING", "2")
     overridden = {"LASTING": Setting(0, env="SHOP_LASTING")}
-    settings.RAFT_CONFIG = settings.RAFT_CONFIG | {"SETTINGS": overridden}
+    update_raft_config(SETTINGS=overridden)
     exchange.export()
     assert left_out(caplog.text) == {"from environment variables": "LASTING"}
 
 
-def test_setting_that_the_user_may_not_see_is_not_named(settings, client):
+def test_setting_that_the_user_may_not_see_is_not_named(update_raft_config, client):
     declared = {"FEE": Setting(0, group="Open"), "DISCOUNT": Setting(0, group="Closed")}
-    settings.RAFT_CONFIG = settings.RAFT_CONFIG | {"SETTINGS": declared}
+    update_raft_config(SETTINGS=declared)
     config.update(dict.fromkeys(declared, 5), expires_at=timezone.now() + dt.timedelta(days=1))
     user = User.objects.create(username="eve", is_staff=True)
     user.user_permissions.add(permission(permissions.group_codename("view", "Open")))
@@ -145,18 +147,20 @@ def test_setting_that_the_user_may_not_see_is_not_named(settings, client):
     assert left_out(client.get(export_link(client)).content.decode()) == expected
 
 
-def test_header_stays_small_enough_for_a_proxy(settings, root):
+def test_header_stays_small_enough_for_a_proxy(update_raft_config, root):
     declared = {f"SETTING_{number:03}": Setting(0, group="Many") for number in range(400)}
-    settings.RAFT_CONFIG = settings.RAFT_CONFIG | {"SETTINGS": declared}
+    update_raft_config(SETTINGS=declared)
     header = root.get(f"{PREFIX}export/?group=Many")["Warning"]
     assert len(header) < 2000
     assert f"and {400 - header.count('SETTING_')} more" in header
 
 
-def test_unreadable_value_is_named_and_exported_only_for_those_who_may_see_it(settings, root):
+def test_unreadable_value_is_named_and_exported_only_for_those_who_may_see_it(
+    update_raft_config, root
+):
     config.update({"LASTING": 1, "FEE": 5})
     changed = {"LASTING": Setting(0), "FEE": Setting(dt.date(2030, 1, 31))}
-    settings.RAFT_CONFIG = settings.RAFT_CONFIG | {"SETTINGS": changed}
+    update_raft_config(SETTINGS=changed)
     response = root.get(f"{PREFIX}export/")
     assert response.json()["settings"].keys() == {"LASTING", "FEE"}
     assert "cannot be read, so their defaults apply here: FEE." in response["Warning"]
@@ -170,11 +174,11 @@ def test_unreadable_value_is_named_and_exported_only_for_those_who_may_see_it(se
     assert "secrets" not in response["Warning"]
 
 
-def test_unreadable_rule_is_not_said_to_bring_back_the_default(settings, root):
+def test_unreadable_rule_is_not_said_to_bring_back_the_default(settings, set_raft_config, root):
     usual = settings.RAFT_CONFIG
-    settings.RAFT_CONFIG = usual | {"SETTINGS": {"IDS": Setting([])}}
+    set_raft_config(usual, SETTINGS={"IDS": Setting([])})
     config.IDS = Conditional([1], {"staff": ["none"]})
-    settings.RAFT_CONFIG = usual | {"SETTINGS": {"IDS": Setting([], type=list[int])}}
+    set_raft_config(usual, SETTINGS={"IDS": Setting([], type=list[int])})
     response = root.get(f"{PREFIX}export/")
     assert response.json()["settings"].keys() == {"IDS"}
     assert "rules that cannot be read, and are skipped here: IDS." in response["Warning"]

@@ -20,18 +20,18 @@ USERS = ", ".join(f"customer{number}" for number in range(30))
 
 
 @pytest.fixture(autouse=True)
-def site(settings, tmp_path, transactional_db):
-    settings.RAFT_CONFIG = {
-        "SETTINGS": {
+def site(set_raft_config, tmp_path, transactional_db):
+    set_raft_config(
+        SETTINGS={
             "FLAG": Setting(default=False),
             "FEE": Setting(Decimal("4.90")),
             "SIZE": Setting(20),
             "NOTE": Setting(""),
             "KEY": Setting("the default secret", secret=True),
         },
-        "ENCRYPTION_KEYS": ["for the tests only, and long enough for that"],
-        "VERSION_FILE": str(tmp_path / "version"),
-    }
+        ENCRYPTION_KEYS=["for the tests only, and long enough for that"],
+        VERSION_FILE=str(tmp_path / "version"),
+    )
 
 
 def stored(name, value):
@@ -192,7 +192,7 @@ def test_edited_list_is_not_taken_for_one_that_is_added_or_removed_beside_it():
 
 def test_edit_of_a_long_list_writes_only_the_items_that_differ(settings):
     setting = Setting([0])
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"IDS": setting}}
+    update_raft_config(SETTINGS={"IDS": setting})
     written = []
 
     def write(_setting, value):
@@ -271,8 +271,10 @@ LONG_LIST_IN_FULL = ", ".join(f'"{item}"' for item in LONG_LIST)
         (Setting(["a"], secret=True), LONG_LIST, ["a"], "******** → ********"),
     ],
 )
-def test_items_are_named_only_between_two_long_lists(settings, setting, old, new, sentence):
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"IDS": setting}}
+def test_items_are_named_only_between_two_long_lists(
+    update_raft_config, setting, old, new, sentence
+):
+    update_raft_config(SETTINGS={"IDS": setting})
     assert str(summarize("IDS", setting.encode(old), setting.encode(new))) == sentence
 
 

@@ -27,8 +27,8 @@ GUARD = (
 
 
 @pytest.fixture
-def history_in_german(settings, tmp_path, transactional_db, admin_client):
-    settings.RAFT_CONFIG = {"SETTINGS": {"FEE": Setting(5)}, "VERSION_FILE": str(tmp_path / "v")}
+def history_in_german(settings, set_raft_config, tmp_path, transactional_db, admin_client):
+    set_raft_config(SETTINGS={"FEE": Setting(5)}, VERSION_FILE=str(tmp_path / "v"))
     settings.LANGUAGE_CODE = "de"
     return lambda: admin_client.get("/admin/raft_config/change/").text
 
@@ -168,9 +168,9 @@ def test_early_end_in_the_language_of_the_reader_costs_no_query(django_assert_nu
     assert comments.comment_in_words(change.note, "FEE", expected) == "Vorzeitig beendet."
 
 
-def test_request_for_a_step_is_translated(history_in_german, settings, admin_user):
+def test_request_for_a_step_is_translated(history_in_german, update_raft_config, admin_user):
     rollouts.start("FEE", 6, [("10 %", "1h")])
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"FEE": Setting(5, approval=True)}}
+    update_raft_config(SETTINGS={"FEE": Setting(5, approval=True)})
     with translation.override("en"), pytest.raises(AwaitingApprovalError):
         rollouts.next_step("FEE", user=admin_user, comment="Looks fine.")
 

@@ -11,13 +11,13 @@ from raft_config.schema.masking import revealing_unknown
 
 
 @pytest.fixture(autouse=True)
-def deploy(settings, tmp_path, transactional_db):
+def deploy(set_raft_config, tmp_path, transactional_db):
     def deploy(**declared):
-        settings.RAFT_CONFIG = {
-            "SETTINGS": declared,
-            "VERSION_FILE": str(tmp_path / "version"),
-            "ENCRYPTION_KEYS": ["for the tests only, and long enough for that"],
-        }
+        set_raft_config(
+            SETTINGS=declared,
+            VERSION_FILE=str(tmp_path / "version"),
+            ENCRYPTION_KEYS=["for the tests only, and long enough for that"],
+        )
 
     return deploy
 

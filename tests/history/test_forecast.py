@@ -22,8 +22,8 @@ FEE = Setting(5)
 
 
 @pytest.fixture(autouse=True)
-def _declared(settings):
-    settings.RAFT_CONFIG = {"SETTINGS": {"FEE": FEE, "NOTE": Setting("")}}
+def _declared(set_raft_config):
+    set_raft_config(SETTINGS={"FEE": FEE, "NOTE": Setting("")})
 
 
 def text(value):

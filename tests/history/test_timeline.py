@@ -31,17 +31,17 @@ HOURS = Wording(time=lambda at: f"{(at - START.timestamp()) / 3600:g}h")
 
 
 @pytest.fixture(autouse=True)
-def deploy(settings, tmp_path, transactional_db):
+def deploy(set_raft_config, tmp_path, transactional_db):
     def deploy(**options):
-        settings.RAFT_CONFIG = {
-            "SETTINGS": {
+        set_raft_config(
+            SETTINGS={
                 "FEE": Setting(5, **options),
                 "OPEN": Setting(default=False),
                 "KEY": Setting("", secret=True),
             },
-            "VERSION_FILE": str(tmp_path / "version"),
-            "ENCRYPTION_KEYS": ["for the tests only, and long enough for that"],
-        }
+            VERSION_FILE=str(tmp_path / "version"),
+            ENCRYPTION_KEYS=["for the tests only, and long enough for that"],
+        )
 
     deploy()
     return deploy
@@ -264,12 +264,12 @@ def test_the_command_line_has_each_verb(start, words, expected):
     assert (run(*words).code, timeline()) == (0, expected)
 
 
-def test_ending_early_must_satisfy_clean(settings):
+def test_ending_early_must_satisfy_clean(update_raft_config):
     def clean(values):
         if values["OPEN"] and values["FEE"] == 6:
             raise ValidationError("Not while it is open.")
 
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "CLEAN": clean}
+    update_raft_config(CLEAN=clean)
     config.FEE = 6
     sale = make(0, None, 2)
     config.set("OPEN", True, expires_at=at(1))
@@ -290,11 +290,11 @@ def test_ending_early_must_satisfy_clean(settings):
         (lambda sale: proposals.edit_schedule(sale, {"COST": 1}), "COST is 1 until 2h, then 6."),
     ],
 )
-def test_a_sale_can_be_changed_after_a_rename(settings, verb, expected):
+def test_a_sale_can_be_changed_after_a_rename(update_raft_config, verb, expected):
     config.FEE = 6
     sale = make(0, None, 2)
     renamed = {"COST": Setting(5, renamed_from="FEE")}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": renamed}
+    update_raft_config(SETTINGS=renamed)
 
     verb(sale)
 

@@ -48,8 +48,8 @@ pytestmark = pytest.mark.django_db(transaction=True)
 
 
 @pytest.fixture(autouse=True)
-def configured(settings, tmp_path):
-    settings.RAFT_CONFIG = {"SETTINGS": SETTINGS, "VERSION_FILE": str(tmp_path / "version")}
+def configured(set_raft_config, tmp_path):
+    set_raft_config(SETTINGS=SETTINGS, VERSION_FILE=str(tmp_path / "version"))
     watcher.stop()  # a process that has just begun
     HEARD.clear()
     yield
@@ -97,13 +97,13 @@ def test_other_listeners_are_called_if_one_fails(caplog):
     assert config.NAME == "Bakery"
 
 
-def test_list_that_a_listener_changes_is_its_own(settings):
+def test_list_that_a_listener_changes_is_its_own(update_raft_config):
     def spoil(old_value, new_value, **_):
         old_value.append("mine")
         new_value.append("mine")
 
     tags = Setting(["a"], on_change=(spoil, hear))
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"TAGS": tags}}
+    update_raft_config(SETTINGS={"TAGS": tags})
     config_changed.connect(spoil)
     try:
         config.set("TAGS", ["b"])
@@ -217,8 +217,8 @@ def test_receiver_reads_the_value_for_everybody_and_not_the_editors():
         assert (found, config.LIMIT) == ([30], 500)
 
 
-def test_no_thread_runs_without_listeners(settings):
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"LIMIT": Setting(10)}}
+def test_no_thread_runs_without_listeners(update_raft_config):
+    update_raft_config(SETTINGS={"LIMIT": Setting(10)})
     receivers, config_changed.receivers = config_changed.receivers, []
     try:
         watcher.listen()
@@ -291,10 +291,10 @@ def _report_what_is_heard(signals, write_end):
 
 
 @pytest.mark.slow
-def test_change_of_a_renamed_setting_is_announced_by_its_present_name(settings, signals):
+def test_change_of_a_renamed_setting_is_announced_by_its_present_name(update_raft_config, signals):
     config.set("LIMIT", 20)
     renamed = {"MAXIMUM": Setting(10, renamed_from=("LIMIT",))}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": renamed}
+    update_raft_config(SETTINGS=renamed)
     signals.clear()
     config.set("MAXIMUM", 30)
     config.reset("MAXIMUM")
@@ -302,19 +302,21 @@ def test_change_of_a_renamed_setting_is_announced_by_its_present_name(settings, 
     assert heard == [("MAXIMUM", 20, 30), ("MAXIMUM", 30, 10)]
 
 
-def test_reset_of_a_value_under_a_former_name_is_announced(settings, signals):
+def test_reset_of_a_value_under_a_former_name_is_announced(update_raft_config, signals):
     config.set("LIMIT", 20)
     renamed = {"MAXIMUM": Setting(10, renamed_from=("LIMIT",))}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": renamed}
+    update_raft_config(SETTINGS=renamed)
     signals.clear()
     config.reset("MAXIMUM")
     heard = [(call["name"], call["old_value"], call["new_value"]) for call in signals]
     assert heard == [("MAXIMUM", 20, 10)]
 
 
-def test_listener_that_cannot_be_imported_does_not_stop_the_others(settings, signals, caplog):
+def test_listener_that_cannot_be_imported_does_not_stop_the_others(
+    update_raft_config, signals, caplog
+):
     broken = {"LIMIT": Setting(10, on_change="shop.missing"), "QUIET": Setting(1)}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": broken}
+    update_raft_config(SETTINGS=broken)
     config.update({"LIMIT": 20, "QUIET": 2})
     assert {call["name"] for call in signals} == {"LIMIT", "QUIET"}
     assert "The on_change of LIMIT cannot be called" in caplog.text

@@ -38,7 +38,7 @@ def has(client, name):
 
 
 @pytest.fixture
-def follow(settings, tmp_path, monkeypatch, transactional_db):
+def follow(settings, set_raft_config, tmp_path, monkeypatch, transactional_db):
     """A function that installs the files of a recipe, and runs its commands."""
     for name in ("shop", *(file.replace("/", ".") for file, _code in FILE.findall(PAGE))):
         monkeypatch.setitem(sys.modules, name, ModuleType(name))
@@ -53,7 +53,7 @@ def follow(settings, tmp_path, monkeypatch, transactional_db):
             exec(code, vars(sys.modules[file.replace("/", ".")]))  # noqa: S102 - our own page
         settings.ROOT_URLCONF = "urls"
         settings.MIDDLEWARE = site_settings.MIDDLEWARE
-        settings.RAFT_CONFIG = site_settings.RAFT_CONFIG | {"VERSION_FILE": str(tmp_path / "v")}
+        set_raft_config(site_settings.RAFT_CONFIG, VERSION_FILE=str(tmp_path / "v"))
         for command in re.findall(r"^manage.py (.*)", recipe, re.MULTILINE):
             call_command(*shlex.split(command))
 

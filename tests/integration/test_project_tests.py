@@ -248,8 +248,8 @@ def test_model_that_reads_a_setting_gets_the_default_and_a_warning(project):
 
 
 @pytest.fixture
-def declared(settings):
-    settings.RAFT_CONFIG = {"SETTINGS": {"MAX_ITEMS": (20,)}}
+def declared(set_raft_config):
+    set_raft_config(SETTINGS={"MAX_ITEMS": (20,)})
 
 
 def test_mocks_nest_and_store_nothing(declared, transactional_db):

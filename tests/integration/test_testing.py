@@ -29,11 +29,11 @@ override_raft_config = pytest_plugin.override_raft_config
 
 
 @pytest.fixture(autouse=True)
-def declared(settings, tmp_path):
-    settings.RAFT_CONFIG = {
-        "SETTINGS": {"MAX_ITEMS": Setting(20), "SITE_NAME": Setting("Shop"), "PLANS": Setting([])},
-        "VERSION_FILE": str(tmp_path / "version"),
-    }
+def declared(set_raft_config, tmp_path):
+    set_raft_config(
+        SETTINGS={"MAX_ITEMS": Setting(20), "SITE_NAME": Setting("Shop"), "PLANS": Setting([])},
+        VERSION_FILE=str(tmp_path / "version"),
+    )
 
 
 def in_another_thread(function):
@@ -64,12 +64,9 @@ def test_read_without_a_database_gives_the_default():
     assert (config.MAX_ITEMS, config.all()["SITE_NAME"]) == (20, "Shop")
 
 
-def test_read_without_database_or_version_file_gives_the_default(settings, tmp_path):
+def test_read_without_database_or_version_file_gives_the_default(update_raft_config, tmp_path):
     (tmp_path / "file").touch()
-    settings.RAFT_CONFIG = {
-        **settings.RAFT_CONFIG,
-        "VERSION_FILE": str(tmp_path / "file" / "version"),
-    }
+    update_raft_config(VERSION_FILE=str(tmp_path / "file" / "version"))
     assert config.MAX_ITEMS == 20
 
 

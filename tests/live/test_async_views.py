@@ -34,12 +34,12 @@ def _allow_for_slow_machine(monkeypatch):
 
 
 @pytest.fixture
-def give_flag(settings):
+def give_flag(set_raft_config):
     """A function that gives BETA to the visitors for whom a condition holds."""
     with ExitStack() as stack:
 
         def give(condition, **options):
-            settings.RAFT_CONFIG = {"SETTINGS": {"BETA": Setting(default=False)}, **options}
+            set_raft_config({"SETTINGS": {"BETA": Setting(default=False)}, **options})
             value = Conditional(value=False, when={condition: True})
             stack.enter_context(override_config(BETA=value))
 

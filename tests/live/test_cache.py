@@ -34,8 +34,8 @@ SETTINGS = {"SITE_NAME": Setting("Shop"), "LIMIT": Setting(10), "NOTHING": Setti
 
 
 @pytest.fixture(autouse=True)
-def configured(settings, tmp_path):
-    settings.RAFT_CONFIG = {"SETTINGS": SETTINGS, "VERSION_FILE": str(tmp_path / "version")}
+def configured(set_raft_config, tmp_path):
+    set_raft_config(SETTINGS=SETTINGS, VERSION_FILE=str(tmp_path / "version"))
 
 
 def test_write_after_a_write_loads_no_other_setting(node, monkeypatch):

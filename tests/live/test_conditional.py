@@ -53,12 +53,12 @@ SETTINGS = {
 
 
 @pytest.fixture
-def site(settings, tmp_path, transactional_db):
-    settings.RAFT_CONFIG = {
-        "SETTINGS": SETTINGS,
-        "CONTEXT": context,
-        "VERSION_FILE": str(tmp_path / "version"),
-    }
+def site(set_raft_config, tmp_path, transactional_db):
+    set_raft_config(
+        SETTINGS=SETTINGS,
+        CONTEXT=context,
+        VERSION_FILE=str(tmp_path / "version"),
+    )
 
 
 # -- reading
@@ -241,10 +241,10 @@ def test_site_is_found_on_any_port_and_a_language_in_any_spelling():
     ids=["capitals", "query set", "query", "reads a setting", "attribute fails", "fails"],
 )
 def test_attributes_of_the_project_work_in_any_view_or_give_the_value_for_everybody(
-    settings, attributes, expected
+    update_raft_config, attributes, expected
 ):
     Group.objects.create(name="pro")
-    settings.RAFT_CONFIG = settings.RAFT_CONFIG | {"CONTEXT": attributes}
+    update_raft_config(CONTEXT=attributes)
     config.BANNER = Conditional("Hello", {"planName is not pro": "Free", "planName is pro": "Paid"})
 
     async def view(_request):
@@ -397,10 +397,10 @@ def test_history_is_searched_in_values_and_conditions_but_not_in_their_stored_fo
 
 
 @pytest.mark.usefixtures("site")
-def test_setting_that_becomes_a_secret_has_its_value_for_everybody(settings):
+def test_setting_that_becomes_a_secret_has_its_value_for_everybody(update_raft_config):
     config.BANNER = Conditional("Hello", {"country is CH": "Hoi"})
     declared = {**SETTINGS, "BANNER": Setting("", secret=True)}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    update_raft_config(SETTINGS=declared)
     assert config.context(country="CH").BANNER == "Hello"
     assert config.TAGS == ["a"]
 

@@ -27,14 +27,16 @@ tenant = ContextVar("tenant", default=None)
 
 
 @pytest.fixture
-def serve(settings):
+def serve(set_raft_config):
     """A function that returns what a view returns, on a site with these attributes."""
 
     def respond(view, context, *, rule="tenant is deli", around=lambda view: view, key="CONTEXT"):
-        settings.RAFT_CONFIG = {
-            "SETTINGS": dict.fromkeys(NAMES, Setting(default=False)),
-            key: context,
-        }
+        set_raft_config(
+            {
+                "SETTINGS": dict.fromkeys(NAMES, Setting(default=False)),
+                key: context,
+            }
+        )
         request, found = RequestFactory().get("/"), []
         request.user = SimpleLazyObject(lambda: User(username="ada"))
         request.session, request.state, request.roles = SessionStore(), SimpleNamespace(), []

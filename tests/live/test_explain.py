@@ -18,12 +18,12 @@ from ..cli.conftest import run
 
 
 @pytest.fixture(autouse=True)
-def ada(settings, tmp_path, transactional_db):
-    settings.RAFT_CONFIG = {
-        "SETTINGS": {"FEE": Setting(5), "TAGS": Setting(["a"]), "KEY": Setting("x", secret=True)},
-        "VERSION_FILE": str(tmp_path / "version"),
-        "ENCRYPTION_KEYS": ["for the tests only, and long enough for that"],
-    }
+def ada(set_raft_config, tmp_path, transactional_db):
+    set_raft_config(
+        SETTINGS={"FEE": Setting(5), "TAGS": Setting(["a"]), "KEY": Setting("x", secret=True)},
+        VERSION_FILE=str(tmp_path / "version"),
+        ENCRYPTION_KEYS=["for the tests only, and long enough for that"],
+    )
     config.FEE = Conditional(6, {"language is de": 1, "staff": 0})
     return User.objects.create(username="ada", is_staff=True)
 

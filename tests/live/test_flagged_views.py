@@ -64,14 +64,14 @@ def log_in(get_response):
 
 
 @pytest.fixture(autouse=True)
-def _site(settings, tmp_path):
+def _site(settings, set_raft_config, tmp_path):
     settings.ROOT_URLCONF = __name__
     settings.MIDDLEWARE = [*settings.MIDDLEWARE, f"{__name__}.log_in"]
-    settings.RAFT_CONFIG = {
-        "SETTINGS": {"BETA": Setting(default=False), "OTHER": Setting(default=False)},
-        "CONTEXT": lambda request: {"customer": getattr(request, "customer", None)},
-        "VERSION_FILE": str(tmp_path / "version"),
-    }
+    set_raft_config(
+        SETTINGS={"BETA": Setting(default=False), "OTHER": Setting(default=False)},
+        CONTEXT=lambda request: {"customer": getattr(request, "customer", None)},
+        VERSION_FILE=str(tmp_path / "version"),
+    )
     rules = Conditional(False, {"staff": True, "customer is 7": True})
     with override_config(BETA=rules, OTHER=rules):
         yield
@@ -454,8 +454,10 @@ class ByOAuthToken(BaseAuthentication):
 
 @pytest.mark.parametrize("inner", INNER)
 @pytest.mark.parametrize("place", PLACES[:3])
-def test_expired_token_that_authentication_ignores_gets_its_401_too(settings, place, inner):
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "CONTEXT": None}
+def test_expired_token_that_authentication_ignores_gets_its_401_too(
+    update_raft_config, place, inner
+):
+    update_raft_config(CONTEXT=None)
     view = subclass(
         Api, authentication_classes=[ByOAuthToken], permission_classes=[IsAuthenticated]
     )

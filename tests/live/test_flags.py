@@ -50,16 +50,16 @@ urlpatterns = [
 
 
 @pytest.fixture(autouse=True)
-def _declared(settings, tmp_path):
+def _declared(settings, set_raft_config, tmp_path):
     settings.ROOT_URLCONF = __name__
-    settings.RAFT_CONFIG = {
-        "SETTINGS": {
+    set_raft_config(
+        SETTINGS={
             "NEW_CHECKOUT": Setting(default=False, renamed_from="PAY"),
             "SIZE": Setting(1),
         },
-        "CONTEXT": lambda request: {"customer": getattr(request, "customer", None)},
-        "VERSION_FILE": str(tmp_path / "version"),
-    }
+        CONTEXT=lambda request: {"customer": getattr(request, "customer", None)},
+        VERSION_FILE=str(tmp_path / "version"),
+    )
 
 
 @pytest.fixture
@@ -248,8 +248,8 @@ class Stage(Enum):
         (Setting(["a"], choices=[("a", "A")]), True),
     ],
 )
-def test_other_setting_is_on_unless_it_is_empty_or_says_off(settings, setting, is_on):
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"BANNER": setting}}
+def test_other_setting_is_on_unless_it_is_empty_or_says_off(update_raft_config, setting, is_on):
+    update_raft_config(SETTINGS={"BANNER": setting})
     assert flag_is_active(None, "banner") is is_on
 
 
@@ -430,9 +430,11 @@ def test_flag_that_cannot_be_read_is_not_overwritten_by_a_list():
         add_to_flag("NEW_CHECKOUT", "customer", 7)
 
 
-def test_name_is_taken_as_it_is_declared_or_as_the_import_from_waffle_spells_it(settings, caplog):
+def test_name_is_taken_as_it_is_declared_or_as_the_import_from_waffle_spells_it(
+    update_raft_config, caplog
+):
     declared = {"beta": Setting(True), "BETA": Setting(False), "FLAG_2FA": Setting(True)}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    update_raft_config(SETTINGS=declared)
     assert flag_is_active(None, "beta")
     assert flag_is_active(None, "2fa")
     assert Template('{% load raft_config %}{% setting "2fa" %}').render(Context()) == "True"
@@ -512,14 +514,14 @@ def test_dispatch_of_drf_does_not_run_while_the_flag_is_switched_off():
     assert outcome(view, request_of(Token="a")) == 200
 
 
-def test_flagged_view_runs_the_context_function_of_the_project_once(settings):
+def test_flagged_view_runs_the_context_function_of_the_project_once(update_raft_config):
     requests = []
 
     def context(request):
         requests.append(request)
         return {"customer": "deli"}
 
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "CONTEXT": context}
+    update_raft_config(CONTEXT=context)
     request = request_of()
     with override_config(NEW_CHECKOUT=Conditional(value=False, when={"customer is deli": True})):
         assert outcome(flag_required("NEW_CHECKOUT")(page), request) == 200

@@ -45,8 +45,8 @@ def log_for(node):
 
 
 @pytest.fixture
-def _flag(raft_settings, settings):
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"FLAG": Setting(True)}}
+def _flag(raft_settings, update_raft_config):
+    update_raft_config(SETTINGS={"FLAG": Setting(True)})
 
 
 @pytest.fixture

@@ -45,12 +45,12 @@ SETTINGS = {
 
 
 @pytest.fixture
-def client(settings, tmp_path, transactional_db):
-    settings.RAFT_CONFIG = {
-        "SETTINGS": SETTINGS,
-        "CONTEXT": lambda _request: {"country": None},
-        "VERSION_FILE": str(tmp_path / "version"),
-    }
+def client(set_raft_config, tmp_path, transactional_db):
+    set_raft_config(
+        SETTINGS=SETTINGS,
+        CONTEXT=lambda _request: {"country": None},
+        VERSION_FILE=str(tmp_path / "version"),
+    )
     get_node().tick()
     api.set_provider_and_wait(RaftConfigProvider())
     yield api.get_client()
@@ -147,9 +147,9 @@ def test_values_that_cannot_be_read_give_an_error_code(client, monkeypatch):
 
 
 @pytest.fixture
-def provider(settings, tmp_path):
+def provider(set_raft_config, tmp_path):
     """A provider in a test without a database."""
-    settings.RAFT_CONFIG = {"SETTINGS": SETTINGS, "VERSION_FILE": str(tmp_path / "version")}
+    set_raft_config(SETTINGS=SETTINGS, VERSION_FILE=str(tmp_path / "version"))
     return RaftConfigProvider()
 
 
@@ -159,20 +159,18 @@ def test_default_in_a_test_without_a_database_is_no_error(provider, monkeypatch)
     assert (found.value, found.reason, found.error_code) == (3, Reason.DEFAULT, None)
 
 
-def test_variable_of_the_environment_needs_no_database(client, settings, monkeypatch):
+def test_variable_of_the_environment_needs_no_database(client, update_raft_config, monkeypatch):
     monkeypatch.setenv("SHOP_LIMIT", "7")
-    settings.RAFT_CONFIG = settings.RAFT_CONFIG | {
-        "SETTINGS": {"LIMIT": Setting(3, env="SHOP_LIMIT")}
-    }
+    update_raft_config(SETTINGS={"LIMIT": Setting(3, env="SHOP_LIMIT")})
     with failing_reads():
         state.forget()
         found = client.get_integer_details("LIMIT", 1)
     assert (found.value, found.reason, found.error_code) == (7, Reason.STATIC, None)
 
 
-def test_conditions_that_cannot_be_evaluated_give_an_error_code(client, settings, rf):
+def test_conditions_that_cannot_be_evaluated_give_an_error_code(client, update_raft_config, rf):
     config.LIMIT = Conditional(3, {"country is CH": 4})
-    settings.RAFT_CONFIG = settings.RAFT_CONFIG | {"CONTEXT": lambda request: request.missing}
+    update_raft_config(CONTEXT=lambda request: request.missing)
     with visiting(Visitor(rf.get("/"))):
         found = client.get_integer_details("LIMIT", 1)
     assert (found.value, found.reason, found.error_code) == (1, Reason.ERROR, ErrorCode.GENERAL)
@@ -217,14 +215,16 @@ def test_changes_are_sent_as_events(heard):
     assert (details.flags_changed, details.metadata) == (["LIMIT"], {"index": index})
 
 
-def test_provider_is_stale_while_its_node_knows_no_leader(client, heard, settings, monkeypatch):
+def test_provider_is_stale_while_its_node_knows_no_leader(
+    client, heard, update_raft_config, monkeypatch
+):
     """No signal is sent here: another process of the node has noticed the loss."""
     peers = {node_id: f"http://127.0.0.1:1/{node_id}" for node_id in "abc"}
-    settings.RAFT_CONFIG = settings.RAFT_CONFIG | {
-        "NODE_ID": "a",
-        "PEERS": peers,
-        "SECRETS": ["s" * 40],
-    }
+    update_raft_config(
+        NODE_ID="a",
+        PEERS=peers,
+        SECRETS=["s" * 40],
+    )
     meta = SimpleNamespace(leader_id=None)
     monkeypatch.setattr(type(config), "meta", meta)
     monkeypatch.setattr("raft_config.openfeature.STATUS_SECONDS", 0.2)

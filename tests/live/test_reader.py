@@ -35,8 +35,8 @@ SETTINGS = {
 
 
 @pytest.fixture(autouse=True)
-def configured(settings, tmp_path):
-    settings.RAFT_CONFIG = {"SETTINGS": SETTINGS, "VERSION_FILE": str(tmp_path / "version")}
+def configured(set_raft_config, tmp_path):
+    set_raft_config(SETTINGS=SETTINGS, VERSION_FILE=str(tmp_path / "version"))
 
 
 # -- the value
@@ -47,11 +47,11 @@ def test_default_is_read_while_nothing_is_set(node):
     assert config.source("SITE_NAME") == "default"
 
 
-def test_source_is_the_default_if_the_stored_value_cannot_be_read(node, settings):
+def test_source_is_the_default_if_the_stored_value_cannot_be_read(node, update_raft_config):
     store(SITE_NAME="Corner shop")
     assert config.source("SITE_NAME") == "cluster"
     other_type = {"SETTINGS": {"SITE_NAME": Setting(5)}}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, **other_type}
+    update_raft_config(other_type)
     assert (config.SITE_NAME, config.source("SITE_NAME")) == (5, "default")
 
 
@@ -70,18 +70,18 @@ def test_none_is_a_value(node):
     assert config.source("NOTHING") == "cluster"
 
 
-def test_stored_default_outlives_a_change_of_the_default(node, settings):
+def test_stored_default_outlives_a_change_of_the_default(node, update_raft_config):
     store(LIMIT=10)
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"LIMIT": Setting(99)}}
+    update_raft_config(SETTINGS={"LIMIT": Setting(99)})
     assert config.LIMIT == 10
     StoredValue.objects.all().delete()
     version_file_of(get_config()).publish(1)
     assert config.LIMIT == 99
 
 
-def test_other_declarations_are_read_from_then_on(node, settings):
+def test_other_declarations_are_read_from_then_on(node, update_raft_config):
     assert config.SITE_NAME == "Shop"
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"OTHER": Setting(1)}}
+    update_raft_config(SETTINGS={"OTHER": Setting(1)})
     assert config.OTHER == 1
     with pytest.raises(AttributeError):
         _ = config.SITE_NAME
@@ -109,8 +109,8 @@ def test_list_is_the_readers_own(node):
     assert config.TAGS == config["TAGS"] == ["a"]
 
 
-def test_nested_value_is_the_readers_own_after_a_flat_one(node, settings):
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"SIZES": Setting({}, type=dict)}}
+def test_nested_value_is_the_readers_own_after_a_flat_one(node, update_raft_config):
+    update_raft_config(SETTINGS={"SIZES": Setting({}, type=dict)})
     store(SIZES={"shoes": 42})
     config.SIZES["shoes"] = 43
     assert config.SIZES == {"shoes": 42}
@@ -119,8 +119,10 @@ def test_nested_value_is_the_readers_own_after_a_flat_one(node, settings):
     assert config.SIZES == {"shoes": [42]}
 
 
-def test_nested_value_of_a_rule_is_the_readers_own_beside_a_flat_one(transactional_db, settings):
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"ROWS": Setting([], type=list)}}
+def test_nested_value_of_a_rule_is_the_readers_own_beside_a_flat_one(
+    transactional_db, update_raft_config
+):
+    update_raft_config(SETTINGS={"ROWS": Setting([], type=list)})
     config.ROWS = Conditional([1], {"user is ada": [[2]]})
     assert config.ROWS == [1]
     config.context(user="ada").ROWS[0].append(3)
@@ -128,8 +130,8 @@ def test_nested_value_of_a_rule_is_the_readers_own_beside_a_flat_one(transaction
 
 
 @pytest.mark.parametrize("value", [list(range(5000)), dict.fromkeys(map(str, range(5000)), 1)])
-def test_flat_value_is_read_about_as_fast_as_it_is_copied(node, settings, value):
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"IDS": Setting(value)}}
+def test_flat_value_is_read_about_as_fast_as_it_is_copied(node, update_raft_config, value):
+    update_raft_config(SETTINGS={"IDS": Setting(value)})
 
     def seconds(read):
         return min(timeit.repeat(read, timer=time.thread_time, number=10, repeat=7))
@@ -138,10 +140,10 @@ def test_flat_value_is_read_about_as_fast_as_it_is_copied(node, settings, value)
     assert seconds(lambda: config.IDS) <= 5 * seconds(value.copy) + CLOCK_RESOLUTION
 
 
-def test_nested_value_is_read_faster_than_it_is_parsed(node, settings):
+def test_nested_value_is_read_faster_than_it_is_parsed(node, update_raft_config):
     limits = {f"limit {number}": number for number in range(30)}
     plans = {f"plan {number}": {"limits": limits, "tags": ["a"]} for number in range(10)}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"PLANS": Setting(plans)}}
+    update_raft_config(SETTINGS={"PLANS": Setting(plans)})
     text = json.dumps(plans)
 
     def seconds(read):
@@ -154,10 +156,10 @@ def test_nested_value_is_read_faster_than_it_is_parsed(node, settings):
     assert seconds(lambda: config.PLANS) <= seconds(lambda: json.loads(text)) + CLOCK_RESOLUTION
 
 
-def test_nested_default_is_translated_at_each_read(node, settings):
+def test_nested_default_is_translated_at_each_read(node, update_raft_config):
     yes = gettext_lazy("Yes")
     menu = Setting({"items": [(yes, 1)], "keys": {yes: []}})
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"MENU": menu}}
+    update_raft_config(SETTINGS={"MENU": menu})
     assert json.dumps(config.MENU) == '{"items": [["Yes", 1]], "keys": {"Yes": []}}'
     with translation.override("de"):
         assert config.MENU == {"items": [["Ja", 1]], "keys": {"Ja": []}}
@@ -221,8 +223,8 @@ def test_read_writes_nothing(transactional_db):
     assert not StoredValue.objects.exists()
 
 
-def test_list_for_some_visitors_is_copied_although_the_others_get_none(node, settings):
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"TAGS": Setting(None, type=list)}}
+def test_list_for_some_visitors_is_copied_although_the_others_get_none(node, update_raft_config):
+    update_raft_config(SETTINGS={"TAGS": Setting(None, type=list)})
     config.TAGS = Conditional(None, {"staff": ["a"]})
     for_staff = config.context(staff=True)
     for_staff.TAGS.append("b")

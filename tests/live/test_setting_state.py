@@ -31,13 +31,13 @@ SETTINGS = {
 
 
 @pytest.fixture(autouse=True)
-def deploy(settings, tmp_path, transactional_db):
+def deploy(set_raft_config, tmp_path, transactional_db):
     def deploy(declarations):
-        settings.RAFT_CONFIG = {
-            "SETTINGS": declarations,
-            "VERSION_FILE": str(tmp_path / "version"),
-            "ENCRYPTION_KEYS": ["for the tests only, and long enough for that"],
-        }
+        set_raft_config(
+            SETTINGS=declarations,
+            VERSION_FILE=str(tmp_path / "version"),
+            ENCRYPTION_KEYS=["for the tests only, and long enough for that"],
+        )
 
     deploy(SETTINGS)
     return deploy

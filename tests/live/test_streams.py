@@ -72,7 +72,7 @@ urlpatterns = [path(f"{view.__name__}/", view, name=view.__name__) for view in V
 
 
 @pytest.fixture(autouse=True)
-def _site(settings, monkeypatch):
+def _site(settings, set_raft_config, monkeypatch):
     settings.ROOT_URLCONF = __name__
     settings.RAFT_CONFIG = {
         "SETTINGS": {"BETA": Setting(default=False), "SITE_NAME": Setting("Shop")}

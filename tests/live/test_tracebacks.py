@@ -28,11 +28,11 @@ def fail(*_, **__):
 
 
 @pytest.fixture(autouse=True)
-def configured(settings):
-    settings.RAFT_CONFIG = {
-        "SETTINGS": {"KEY": Setting("", secret=True), "LIMIT": Setting(1)},
-        "ENCRYPTION_KEYS": [secrets.token_urlsafe(32)],
-    }
+def configured(set_raft_config):
+    set_raft_config(
+        SETTINGS={"KEY": Setting("", secret=True), "LIMIT": Setting(1)},
+        ENCRYPTION_KEYS=[secrets.token_urlsafe(32)],
+    )
 
 
 def showing(exc_info):
@@ -67,9 +67,9 @@ INTERFACES = {
 
 
 @pytest.mark.parametrize("interface", INTERFACES)
-def test_debug_page_shows_no_secret(settings, admin_client, interface):
+def test_debug_page_shows_no_secret(settings, update_raft_config, admin_client, interface):
     config.KEY = SECRET
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "CLEAN": fail}  # it gets all values
+    update_raft_config(CLEAN=fail)  # it gets all values
     with pytest.raises(RuntimeError, match="a bug in the project") as raised:
         INTERFACES[interface](admin_client)
     settings.DEBUG = True  # Django then ignores `sensitive_variables`
@@ -90,11 +90,11 @@ def test_read_that_fails_shows_no_secret():
     assert showing((raised.type, raised.value, raised.tb)) == []
 
 
-def test_validator_that_fails_on_the_environments_secret_shows_no_secret(settings, monkeypatch):
+def test_validator_that_fails_on_the_environments_secret_shows_no_secret(
+    settings, set_raft_config, monkeypatch
+):
     monkeypatch.setenv("KEY", SECRET)
-    settings.RAFT_CONFIG = {
-        "SETTINGS": {"KEY": Setting("", secret=True, env="KEY", validators=[fail])}
-    }
+    set_raft_config(SETTINGS={"KEY": Setting("", secret=True, env="KEY", validators=[fail])})
     settings.DEBUG = True
     with pytest.raises(RuntimeError) as raised:
         config["KEY"]
@@ -121,8 +121,10 @@ def test_mail_about_a_failed_receiver_shows_no_secret(mails):
     assert mails == [False]
 
 
-def test_mail_about_a_failed_request_to_the_api_shows_no_secret(settings, admin_client, mails):
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "CLEAN": fail}
+def test_mail_about_a_failed_request_to_the_api_shows_no_secret(
+    update_raft_config, admin_client, mails
+):
+    update_raft_config(CLEAN=fail)
     admin_client.put("/api/settings/KEY/", json.dumps({"value": SECRET}), "application/json")
     assert mails == [False]
 
@@ -137,8 +139,8 @@ def test_error_that_the_caller_is_handling_keeps_its_variables():
     assert "__" in variables
 
 
-def test_project_without_secrets_keeps_the_variables_for_debugging(settings):
-    settings.RAFT_CONFIG = {"SETTINGS": {"LIMIT": Setting(1)}, "CLEAN": fail}
+def test_project_without_secrets_keeps_the_variables_for_debugging(set_raft_config):
+    set_raft_config(SETTINGS={"LIMIT": Setting(1)}, CLEAN=fail)
     with pytest.raises(RuntimeError) as raised:
         config.set("LIMIT", 2)
     assert raised.traceback[-1].locals["_"] == ({"LIMIT": 2},)

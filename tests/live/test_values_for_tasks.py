@@ -34,9 +34,9 @@ def _quick_checks(monkeypatch):
 
 
 @pytest.fixture
-def _flag(raft_settings, settings):
+def _flag(raft_settings, update_raft_config):
     changed = {"SETTINGS": {"FLAG": Setting(True)}}
-    settings.RAFT_CONFIG = settings.RAFT_CONFIG | changed
+    update_raft_config(changed)
 
 
 @pytest.fixture
@@ -70,8 +70,8 @@ def test_healthy_node_passes_without_a_request_to_a_peer(follower):
     assert (follower.transport.calls, follower.transport.sent) == ([], [])
 
 
-def test_single_site_passes_before_its_first_change(settings, tmp_path, transactional_db):
-    settings.RAFT_CONFIG = {"VERSION_FILE": str(tmp_path / "version")}
+def test_single_site_passes_before_its_first_change(set_raft_config, tmp_path, transactional_db):
+    set_raft_config(VERSION_FILE=str(tmp_path / "version"))
     require_values()
     assert run("wait", "--json").json == {"status": "has values", "warnings": []}
     assert not Node.objects.exists()

@@ -26,10 +26,10 @@ from ..support.single_node import store
 
 
 @pytest.fixture(autouse=True)
-def site(settings, tmp_path):
+def site(settings, set_raft_config, tmp_path):
     """Adds keys to RAFT_CONFIG."""
     declared = {"FEE": Setting(5), "SIZE": Setting(1)}
-    settings.RAFT_CONFIG = {"SETTINGS": declared, "VERSION_FILE": str(tmp_path / "version")}
+    set_raft_config(SETTINGS=declared, VERSION_FILE=str(tmp_path / "version"))
     return lambda **keys: setattr(settings, "RAFT_CONFIG", settings.RAFT_CONFIG | keys)
 
 

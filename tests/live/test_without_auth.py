@@ -10,12 +10,12 @@ from raft_config.writing.forecasting.advice import warnings_about
 
 
 @pytest.fixture(autouse=True)
-def _project(transactional_db, settings, tmp_path):
-    settings.RAFT_CONFIG = {
-        "SETTINGS": {"BETA": Setting(default=False)},
-        "CONTEXT": lambda request: {"country": request.headers.get("Country")},
-        "VERSION_FILE": str(tmp_path / "version"),
-    }
+def _project(transactional_db, settings, set_raft_config, tmp_path):
+    set_raft_config(
+        SETTINGS={"BETA": Setting(default=False)},
+        CONTEXT=lambda request: {"country": request.headers.get("Country")},
+        VERSION_FILE=str(tmp_path / "version"),
+    )
     installed = settings.INSTALLED_APPS
     settings.INSTALLED_APPS = ["raft_config"]
     with pytest.MonkeyPatch.context() as patch:
@@ -32,11 +32,8 @@ def test_condition_is_saved_and_holds(condition):
     assert warnings_about(value) == []
 
 
-def test_attribute_of_users_without_a_model_is_accepted(settings):
-    settings.RAFT_CONFIG = {
-        **settings.RAFT_CONFIG,
-        "USER_CONTEXT": lambda user: {"plan": user.plan},
-    }
+def test_attribute_of_users_without_a_model_is_accepted(update_raft_config):
+    update_raft_config(USER_CONTEXT=lambda user: {"plan": user.plan})
     config.BETA = Conditional(value=False, when={"plan is gold": True})
     assert config.context(plan="gold").BETA is True
 

@@ -26,12 +26,12 @@ def changed(**values):
 
 
 @pytest.fixture
-def site(settings, tmp_path):
-    settings.RAFT_CONFIG = {
-        "SETTINGS": {"LIMIT": Setting(1)},
-        "NOTIFY": [{"CALL": "builtins.repr", "NAME": "audit"}],
-        "VERSION_FILE": tmp_path / "version",
-    }
+def site(set_raft_config, tmp_path):
+    set_raft_config(
+        SETTINGS={"LIMIT": Setting(1)},
+        NOTIFY=[{"CALL": "builtins.repr", "NAME": "audit"}],
+        VERSION_FILE=tmp_path / "version",
+    )
 
 
 def test_rules_are_valid_and_each_is_in_the_manual():

@@ -141,9 +141,9 @@ def test_checks_are_cheap_and_neither_write_nor_call_a_peer(node):
 
 
 def test_ready_of_a_single_node_answers_without_the_write_lock(
-    transactional_db, settings, tmp_path
+    transactional_db, set_raft_config, tmp_path
 ):
-    settings.RAFT_CONFIG = {"VERSION_FILE": str(tmp_path / "version")}
+    set_raft_config(VERSION_FILE=str(tmp_path / "version"))
     health.get_node().tick()
     with locked():
         assert health.check().problems == ()

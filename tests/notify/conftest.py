@@ -35,16 +35,16 @@ def _own_sender(monkeypatch):
 
 
 @pytest.fixture
-def configure(settings, tmp_path, transactional_db):
+def configure(settings, set_raft_config, tmp_path, transactional_db):
     def configure(*targets, declared=SETTINGS):
-        settings.RAFT_CONFIG = {
-            "NODE_ID": "a",
-            "CLUSTER_ID": "shop",
-            "SETTINGS": declared,
-            "ENCRYPTION_KEYS": ["for the tests only, and long enough for that"],
-            "VERSION_FILE": str(tmp_path / "version"),
-            "NOTIFY": list(targets),
-        }
+        set_raft_config(
+            NODE_ID="a",
+            CLUSTER_ID="shop",
+            SETTINGS=declared,
+            ENCRYPTION_KEYS=["for the tests only, and long enough for that"],
+            VERSION_FILE=str(tmp_path / "version"),
+            NOTIFY=list(targets),
+        )
         return get_node()
 
     settings.TIME_ZONE = "UTC"

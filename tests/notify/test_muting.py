@@ -188,11 +188,11 @@ def test_database_of_an_earlier_release_learns_its_place_with_the_first_target(h
 
 
 @pytest.mark.slow
-def test_container_with_another_name_and_folder_goes_on_sending(hook, settings, tmp_path):
+def test_container_with_another_name_and_folder_goes_on_sending(hook, update_raft_config, tmp_path):
     config.set("LIMIT", 1)
     (tmp_path / "new").mkdir()
     deployed = {"NODE_ID": "web-7f9c", "VERSION_FILE": str(tmp_path / "new" / "version")}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, **deployed}
+    update_raft_config(deployed)
     config.set("LIMIT", 2)
     poll()
     assert hook.values == [1, 2]

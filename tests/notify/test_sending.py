@@ -247,8 +247,8 @@ def test_tests_of_a_project_send_only_to_targets_of_their_own(hook, configure, m
 
 
 @pytest.fixture
-def member(hook, settings, raft_settings):
-    settings.RAFT_CONFIG = {**raft_settings, "SETTINGS": SETTINGS, "NOTIFY": [hook.target]}
+def member(hook, set_raft_config, raft_settings):
+    set_raft_config(raft_settings, SETTINGS=SETTINGS, NOTIFY=[hook.target])
     node = peers.adopt(peers.make_node(peers.Peers()))
     node.clock.slow_down()
     yield node

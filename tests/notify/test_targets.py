@@ -50,8 +50,8 @@ URL = f"https://example.com/{TOKEN}"
         ([{"CALL": print, "SECERT": (TOKEN,)}], "wrong key 'SECERT'"),
     ],
 )
-def test_wrong_target_is_reported_without_repeating_its_url(settings, given, problem):
-    settings.RAFT_CONFIG = {"NOTIFY": given}
+def test_wrong_target_is_reported_without_repeating_its_url(set_raft_config, given, problem):
+    set_raft_config(NOTIFY=given)
     (warning,) = check_declarations()
     assert (problem in warning.msg, TOKEN in warning.msg) == (True, False), warning.msg
     assert (warning.id, warning.is_serious()) == ("raft_config.W047", False)
@@ -72,16 +72,16 @@ def test_empty_url_stops_neither_the_site_nor_another_target(hook, configure, ca
         assert (ended.code, "SLACK is empty" in ended.out) == (1, True)
 
 
-def test_mistake_is_logged_once_although_a_filter_reads_the_configuration(settings, caplog):
+def test_mistake_is_logged_once_although_a_filter_reads_the_configuration(set_raft_config, caplog):
     with caplog.filtering(lambda _record: get_config()):
-        settings.RAFT_CONFIG = {"NOTIFY": [{"SLACK": ""}]}
+        set_raft_config(NOTIFY=[{"SLACK": ""}])
         assert get_config().notify == ()
     assert caplog.text.count("SLACK is empty") == 1
 
 
-def test_password_or_name_in_an_address_makes_no_new_target(settings):
+def test_password_or_name_in_an_address_makes_no_new_target(set_raft_config):
     def names(url, mail):
-        settings.RAFT_CONFIG = {"NOTIFY": [{"SLACK": url}, {"MAIL": mail}]}
+        set_raft_config(NOTIFY=[{"SLACK": url}, {"MAIL": mail}])
         return [target.name for target in get_config().notify]
 
     plain = names("https://example.com/a", "ops@example.com")
@@ -93,10 +93,10 @@ def test_each_kind_has_a_channel():
     assert KINDS.keys() == CHANNELS.keys()
 
 
-def test_check_finds_a_target_that_would_miss_its_messages(settings):
+def test_check_finds_a_target_that_would_miss_its_messages(set_raft_config, update_raft_config):
     targets = [{"CALL": "shop.nowhere"}, {"SLACK": URL, "GROUPS": ["Shop", "Payments"]}]
-    settings.RAFT_CONFIG = {"SETTINGS": {"FEE": SETTINGS["FEE"], "N": SETTINGS["NOTE"]}}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "NOTIFY": targets}
+    set_raft_config(SETTINGS={"FEE": SETTINGS["FEE"], "N": SETTINGS["NOTE"]})
+    update_raft_config(NOTIFY=targets)
     call, group = check_declarations()
     assert (call.id, "'shop.nowhere'" in call.msg) == ("raft_config.W047", True)
     assert (group.id, group.hint) == ("raft_config.W047", "Did you mean 'Payment'?")

@@ -48,9 +48,9 @@ LIMITS = {f"plan_{number}": {"seats": number} for number in range(30)}
     ],
     ids=["items", "order", "words", "keys", "one word", "line break"],
 )
-def test_long_values_are_shown_by_what_differs(settings, old, new, said):
+def test_long_values_are_shown_by_what_differs(set_raft_config, old, new, said):
     kind = {str: "text", list: list[str], dict: "json"}[type(old)]
-    settings.RAFT_CONFIG = {"SETTINGS": {"VALUE": Setting(old, type=kind)}}
+    set_raft_config(SETTINGS={"VALUE": Setting(old, type=kind)})
     assert changed_value("VALUE", None, declared()["VALUE"].encode(new), 300) == said
 
 
@@ -79,9 +79,9 @@ def test_chat_gets_2000_characters_at_most_and_who_made_the_change(hook, configu
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("count", "kept"), [(3, [1]), (1000, [])])
-def test_body_that_is_too_large_loses_its_largest_values_and_says_so(settings, count, kept):
+def test_body_that_is_too_large_loses_its_largest_values_and_says_so(set_raft_config, count, kept):
     texts = {f"TEXT_{number}": Setting("é" * 5000) for number in range(count)}
-    settings.RAFT_CONFIG = {"SETTINGS": {"FEE": Setting(1), **texts}}
+    set_raft_config(SETTINGS={"FEE": Setting(1), **texts})
     note = Note(0, "ada", comment="é" * 1000)
     message = Message("setting.changed", 7, note, dict.fromkeys(declared(), (None, None)))
     body = message.as_json(20_000)
@@ -92,7 +92,9 @@ def test_body_that_is_too_large_loses_its_largest_values_and_says_so(settings, c
 
 
 @pytest.mark.slow
-def test_message_about_a_request_links_to_it_if_the_address_is_known(hook, configure, settings):
+def test_message_about_a_request_links_to_it_if_the_address_is_known(
+    hook, configure, settings, update_raft_config
+):
     User.objects.create_superuser("ada")
     configure(hook.target, declared={"FEE": replace(SETTINGS["FEE"], approval=True)})
     with pytest.raises(AwaitingApprovalError) as raised:
@@ -112,7 +114,7 @@ def test_message_about_a_request_links_to_it_if_the_address_is_known(hook, confi
     assert url() == f"http://shop.example.com:8000/shop{page}"
     settings.ALLOWED_HOSTS, settings.CSRF_TRUSTED_ORIGINS = ["*"], []
     assert url() is None
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SITE_URL": "https://office.example.com/"}
+    update_raft_config(SITE_URL="https://office.example.com/")
     assert url() == f"https://office.example.com{page}"
 
 

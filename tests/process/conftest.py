@@ -22,9 +22,9 @@ SERVERS = {driver: kind for kind in (PostgreSQL, MariaDB) for driver in kind.dri
 
 
 @pytest.fixture
-def database(settings, tmp_path, node, monkeypatch):
+def database(set_raft_config, tmp_path, node, monkeypatch):
     """LIMIT is 20, and this process has read it."""
-    settings.RAFT_CONFIG = {"SETTINGS": {"LIMIT": Setting(10)}, "VERSION_FILE": tmp_path / "v"}
+    set_raft_config(SETTINGS={"LIMIT": Setting(10)}, VERSION_FILE=tmp_path / "v")
     store(LIMIT=20)
     found = Database()
     monkeypatch.setattr(SQLite, "is_file", False)

@@ -488,8 +488,10 @@ def test_fork_waits_until_an_ended_thread_has_left_its_libraries(monkeypatch):
     assert was_waited_for
 
 
-def test_a_read_ends_while_a_test_has_frozen_the_clock(settings, tmp_path, node, monkeypatch):
-    settings.RAFT_CONFIG = {"SETTINGS": {"LIMIT": Setting(10)}, "VERSION_FILE": tmp_path / "v"}
+def test_a_read_ends_while_a_test_has_frozen_the_clock(
+    set_raft_config, tmp_path, node, monkeypatch
+):
+    set_raft_config(SETTINGS={"LIMIT": Setting(10)}, VERSION_FILE=tmp_path / "v")
     store(LIMIT=20)
     assert config["LIMIT"] == 20
     frozen_at = time.monotonic() + 3600

@@ -126,11 +126,11 @@ def test_port_in_use_is_named_with_the_remedy_and_nothing_is_made(tmp_path):
         ("SUPPORT_EMAIL", "nobody"),
     ],
 )
-def test_demo_takes_no_nonsense(tmp_path, monkeypatch, settings, name, nonsense):
+def test_demo_takes_no_nonsense(tmp_path, monkeypatch, set_raft_config, name, nonsense):
     monkeypatch.setenv("DATA_DIR", str(tmp_path))
     monkeypatch.delitem(sys.modules, "demo_site.settings", raising=False)  # another test's
     shop = runpy.run_module("demo_site.settings")["RAFT_CONFIG"]
-    settings.RAFT_CONFIG = {option: shop[option] for option in ("SETTINGS", "ENCRYPTION_KEYS")}
+    set_raft_config({option: shop[option] for option in ("SETTINGS", "ENCRYPTION_KEYS")})
     with pytest.raises(ValidationError) as refused:
         encoded({name: nonsense})
     assert list(refused.value.error_dict) == [name]

@@ -26,15 +26,15 @@ MEMBERS = {entry.path.split(".")[-1]: entry.members for entry in listed_entries(
 
 
 @pytest.fixture
-def site(settings, tmp_path, transactional_db):
-    settings.RAFT_CONFIG = {
-        "VERSION_FILE": str(tmp_path / "version"),
-        "SETTINGS": {
+def site(set_raft_config, tmp_path, transactional_db):
+    set_raft_config(
+        VERSION_FILE=str(tmp_path / "version"),
+        SETTINGS={
             "LIMIT": Setting(10),
             "PRICE": Setting(10, approval=True),
             "TERMS": Setting(None, type="file"),
         },
-    }
+    )
 
 
 def objects_of_a_node_in_memory():

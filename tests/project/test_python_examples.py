@@ -12,16 +12,16 @@ from tools.public_names import examples, reference_text
 
 
 @pytest.fixture
-def names(settings, tmp_path, transactional_db, django_user_model):
-    settings.RAFT_CONFIG = {
-        "VERSION_FILE": str(tmp_path / "version"),
-        "SETTINGS": {
+def names(set_raft_config, tmp_path, transactional_db, django_user_model):
+    set_raft_config(
+        VERSION_FILE=str(tmp_path / "version"),
+        SETTINGS={
             "MAX_ITEMS": Setting(20),
             "BANNER": Setting("Hello"),
             "NEW_CHECKOUT": Setting(False),
             "PRICE": Setting(10, approval=True),
         },
-    }
+    )
     declared_classes = registry.classes
     yield {
         "__name__": "page",

@@ -20,9 +20,9 @@ HOUR = 3600
 
 
 @pytest.fixture
-def supervisor(settings, tmp_path, transactional_db):
+def supervisor(set_raft_config, tmp_path, transactional_db):
     declared = {"CART": Setting(default=False)}
-    settings.RAFT_CONFIG = {"SETTINGS": declared, "VERSION_FILE": str(tmp_path / "version")}
+    set_raft_config(SETTINGS=declared, VERSION_FILE=str(tmp_path / "version"))
     rollouts.start("CART", True, [("50 %", "1h")], min_requests=20)
     return Supervisor()
 

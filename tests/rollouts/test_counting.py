@@ -29,13 +29,13 @@ HALF = [("50 %", "1h")]
 
 
 @pytest.fixture(autouse=True)
-def deploy(settings, tmp_path, transactional_db):
+def deploy(set_raft_config, tmp_path, transactional_db):
     def declare(*names):
-        settings.RAFT_CONFIG = {
-            "SETTINGS": {name: Setting(default=False) for name in names},
-            "CONTEXT": lambda request: {"plan": request.COOKIES.get("plan", "")},
-            "VERSION_FILE": str(tmp_path / "version"),
-        }
+        set_raft_config(
+            SETTINGS={name: Setting(default=False) for name in names},
+            CONTEXT=lambda request: {"plan": request.COOKIES.get("plan", "")},
+            VERSION_FILE=str(tmp_path / "version"),
+        )
 
     declare("CART")
     return declare

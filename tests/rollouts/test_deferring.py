@@ -22,9 +22,9 @@ STEPS = [("10 %", "1h"), ("50 %", "1h")]
 
 
 @pytest.fixture
-def supervisor(settings, tmp_path, transactional_db):
+def supervisor(set_raft_config, tmp_path, transactional_db):
     declared = {"CART": Setting(default=False)}
-    settings.RAFT_CONFIG = {"SETTINGS": declared, "VERSION_FILE": str(tmp_path / "version")}
+    set_raft_config(SETTINGS=declared, VERSION_FILE=str(tmp_path / "version"))
     return Supervisor()
 
 

@@ -33,13 +33,13 @@ OUT = ("customer is 8", False)
 
 
 @pytest.fixture(autouse=True)
-def deploy(settings, tmp_path, transactional_db):
+def deploy(set_raft_config, tmp_path, transactional_db):
     def deploy(**declared):
-        settings.RAFT_CONFIG = {
-            "SETTINGS": declared,
-            "CONTEXT": lambda _request: {"customer": None},
-            "VERSION_FILE": str(tmp_path / "version"),
-        }
+        set_raft_config(
+            SETTINGS=declared,
+            CONTEXT=lambda _request: {"customer": None},
+            VERSION_FILE=str(tmp_path / "version"),
+        )
 
     deploy(BETA=Setting(default=False))
     return deploy

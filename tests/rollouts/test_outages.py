@@ -26,11 +26,11 @@ DAY = 24 * 3600
 
 
 @pytest.fixture(autouse=True)
-def _running_rollout(settings, tmp_path, transactional_db):
-    settings.RAFT_CONFIG = {
-        "SETTINGS": {"CHECKOUT": Setting(default=False)},
-        "VERSION_FILE": str(tmp_path / "version"),
-    }
+def _running_rollout(set_raft_config, tmp_path, transactional_db):
+    set_raft_config(
+        SETTINGS={"CHECKOUT": Setting(default=False)},
+        VERSION_FILE=str(tmp_path / "version"),
+    )
     rollouts.start("CHECKOUT", True, [("10 %", "1h"), ("50 %", "7d")], guard=False)
 
 

@@ -43,18 +43,16 @@ SETTINGS = {
 
 
 @pytest.fixture(autouse=True)
-def site(settings, tmp_path, transactional_db):
+def site(set_raft_config, tmp_path, transactional_db):
     """Returns a function that deploys other declarations."""
 
     def deploy(declarations):
-        settings.RAFT_CONFIG = {
-            "SETTINGS": declarations,
-            "CONTEXT": lambda request: {
-                "tenant": request.COOKIES.get("raft_config_visitor", "x")[-1]
-            },
-            "VERSION_FILE": str(tmp_path / "version"),
-            "ENCRYPTION_KEYS": ["for the tests only, and long enough for that"],
-        }
+        set_raft_config(
+            SETTINGS=declarations,
+            CONTEXT=lambda request: {"tenant": request.COOKIES.get("raft_config_visitor", "x")[-1]},
+            VERSION_FILE=str(tmp_path / "version"),
+            ENCRYPTION_KEYS=["for the tests only, and long enough for that"],
+        )
 
     deploy(SETTINGS)
     return deploy

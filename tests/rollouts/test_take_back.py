@@ -22,10 +22,10 @@ STAYS = "The new value stays, without a guard, for"
 
 
 @pytest.fixture(autouse=True)
-def _site(settings, tmp_path, transactional_db):
+def _site(set_raft_config, tmp_path, transactional_db):
     password = partial(forms.CharField, widget=forms.PasswordInput)
     declared = {"LIMIT": Setting(10), "API_KEY": Setting("old", type=password)}
-    settings.RAFT_CONFIG = {"SETTINGS": declared, "VERSION_FILE": str(tmp_path / "version")}
+    set_raft_config(SETTINGS=declared, VERSION_FILE=str(tmp_path / "version"))
 
 
 def roll_out_harm(steps):

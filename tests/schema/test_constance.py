@@ -289,10 +289,12 @@ def test_misspelt_type_gets_the_name_of_a_field_also_beside_fields_for_python_ty
         ("Field", "str", ""),
     ],
 )
-def test_optional_field_may_have_an_empty_string_as_its_default(settings, field, kind, default):
-    settings.RAFT_CONFIG = {
-        "SETTINGS": {"OPTIONAL": ("", "May be empty", "optional")},
-        "FIELDS": {"optional": [f"django.forms.{field}", {"required": False}]},
-    }
+def test_optional_field_may_have_an_empty_string_as_its_default(
+    set_raft_config, field, kind, default
+):
+    set_raft_config(
+        SETTINGS={"OPTIONAL": ("", "May be empty", "optional")},
+        FIELDS={"optional": [f"django.forms.{field}", {"required": False}]},
+    )
     setting = declared()["OPTIONAL"]
     assert (setting.kind_name, setting.default) == (kind, default)

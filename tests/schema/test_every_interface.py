@@ -277,15 +277,15 @@ def agrees(found, expected):
 
 
 @pytest.fixture
-def site(settings, tmp_path, transactional_db):
+def site(settings, set_raft_config, tmp_path, transactional_db):
     """A function that declares a setting, for a site in Berlin with a visitor from Tokyo."""
     settings.TIME_ZONE = "Europe/Berlin"
 
     def declare(setting):
-        settings.RAFT_CONFIG = {
-            "VERSION_FILE": str(tmp_path / "version"),
-            "SETTINGS": {"VALUE": replace(setting, env="SHOP_VALUE")},
-        }
+        set_raft_config(
+            VERSION_FILE=str(tmp_path / "version"),
+            SETTINGS={"VALUE": replace(setting, env="SHOP_VALUE")},
+        )
 
     with timezone.override("Asia/Tokyo"), translation.override("en-gb"):
         yield declare

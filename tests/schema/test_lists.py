@@ -306,9 +306,9 @@ def test_no_message_repeats_an_item_of_a_secret():
     assert "tulip" not in problem_of(list_of(int, secret=True).parse, "1\ntulip")
 
 
-def test_declaration_is_checked_and_an_empty_default_gets_advice(settings):
-    settings.RAFT_CONFIG = {
-        "SETTINGS": {
+def test_declaration_is_checked_and_an_empty_default_gets_advice(set_raft_config):
+    set_raft_config(
+        SETTINGS={
             "OPEN": Setting([]),
             "NONE": Setting(None, type=list),
             "FULL": Setting([1]),
@@ -316,7 +316,7 @@ def test_declaration_is_checked_and_an_empty_default_gets_advice(settings):
             "IDS": Setting(("1",), type=list[int]),
             "PICKED": Setting([], choices=[("a", "A")]),
         }
-    }
+    )
     found = checks.run_checks(tags=["raft_config"], databases=[])
     assert [it.msg.split()[0] for it in found if it.id == "raft_config.I057"] == ["OPEN", "NONE"]
     assert declared()["IDS"].default == [1]

@@ -584,8 +584,8 @@ def test_declared_is_kept_until_the_setting_changes():
         assert list(declared()) == ["A"]
 
 
-def test_translated_default_of_a_number_is_cleaned(settings):
-    settings.RAFT_CONFIG = {"SETTINGS": {"A": Setting(gettext_lazy("5"), type=int)}}
+def test_translated_default_of_a_number_is_cleaned(set_raft_config):
+    set_raft_config(SETTINGS={"A": Setting(gettext_lazy("5"), type=int)})
     assert repr(declared()["A"].default) == "5"
 
 

@@ -92,11 +92,11 @@ def test_duration_with_two_meanings_names_both(text, meanings):
 
 
 def test_default_and_variable_keep_the_meaning_that_a_short_duration_once_had(
-    settings, monkeypatch
+    set_raft_config, monkeypatch
 ):
     monkeypatch.setenv("SHOP_PAUSE", '"2:30"')
     pause = Setting("1:30", type=dt.timedelta, env="SHOP_PAUSE")
-    settings.RAFT_CONFIG = {"SETTINGS": {"PAUSE": pause}}
+    set_raft_config(SETTINGS={"PAUSE": pause})
     assert declared()["PAUSE"].default == dt.timedelta(seconds=90)
     assert pause.environment_value() == dt.timedelta(seconds=150)
     monkeypatch.setenv("SHOP_PAUSE", "5m")
@@ -159,8 +159,8 @@ def test_empty_variable_counts_for_lazy_choices_if_the_setting_may_be_empty(
     assert setting.is_set_in_environment is is_set
 
 
-def test_text_that_looks_like_a_duration_stays_as_it_is_declared(settings):
-    settings.RAFT_CONFIG = {"SETTINGS": {"OPENS": Setting("1:30")}}
+def test_text_that_looks_like_a_duration_stays_as_it_is_declared(set_raft_config):
+    set_raft_config(SETTINGS={"OPENS": Setting("1:30")})
     assert declared()["OPENS"].default == "1:30"
 
 

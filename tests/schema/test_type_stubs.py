@@ -31,11 +31,11 @@ def local_enum():
         (Setting(None, type="choices", choices=list), "list[Any] | None"),
     ],
 )
-def test_setting_has_the_type_of_its_values(settings, setting, annotation):
-    settings.RAFT_CONFIG = {"SETTINGS": {"ONE": setting}}
+def test_setting_has_the_type_of_its_values(set_raft_config, setting, annotation):
+    set_raft_config(SETTINGS={"ONE": setting})
     assert f"    ONE: {annotation}" in stubs().splitlines()
 
 
-def test_help_text_is_the_docstring(settings):
-    settings.RAFT_CONFIG = {"SETTINGS": {"ONE": Setting(1, "How many")}}
+def test_help_text_is_the_docstring(set_raft_config):
+    set_raft_config(SETTINGS={"ONE": Setting(1, "How many")})
     assert "    ONE: int\n    'How many'\n" in stubs()

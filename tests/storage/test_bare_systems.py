@@ -48,8 +48,8 @@ def _read_only(monkeypatch):
 
 
 @pytest.mark.usefixtures("_read_only")
-def test_single_node_needs_no_temporary_folder(settings, caplog):
-    settings.RAFT_CONFIG = {}
+def test_single_node_needs_no_temporary_folder(set_raft_config, caplog):
+    set_raft_config()
     file = VersionFile(get_config())
     file.follow("life")
     file.publish(7)
@@ -59,8 +59,8 @@ def test_single_node_needs_no_temporary_folder(settings, caplog):
 
 
 @pytest.mark.usefixtures("_read_only")
-def test_member_without_a_temporary_folder_says_what_it_cannot_notice(settings, caplog):
-    settings.RAFT_CONFIG = {"NODE_ID": "a", "PEERS": URLS, "SECRETS": SECRETS}
+def test_member_without_a_temporary_folder_says_what_it_cannot_notice(set_raft_config, caplog):
+    set_raft_config(NODE_ID="a", PEERS=URLS, SECRETS=SECRETS)
     assert files.saves_path(get_config(), "life") == ""
     assert "Set VERSION_FILE" in caplog.text
 

@@ -28,16 +28,16 @@ pytestmark = pytest.mark.skipif(KIND != "sqlite", reason="the others lock rows")
 
 
 @pytest.fixture
-def path(node, settings, tmp_path):
+def path(node, set_raft_config, update_raft_config, tmp_path):
     """The database: a copy of that of the tests, in which LIMIT is 20."""
-    settings.RAFT_CONFIG = {"SETTINGS": {"LIMIT": Setting(10)}}
+    set_raft_config(SETTINGS={"LIMIT": Setting(10)})
     store(LIMIT=20)
     execute("default", "VACUUM INTO %s", [str(path := tmp_path / "db.sqlite3")])
     with pytest.MonkeyPatch.context() as patch, closing(connection):
         connection.close()
         patch.setitem(connection.settings_dict, "NAME", str(path))
         patch.setitem(connection.settings_dict, "OPTIONS", {})
-        settings.RAFT_CONFIG = {**settings.RAFT_CONFIG}
+        update_raft_config()
         yield path
 
 

@@ -18,11 +18,11 @@ pytestmark = pytest.mark.django_db(transaction=True)
 
 
 @pytest.fixture(autouse=True)
-def configured(settings, tmp_path):
-    settings.RAFT_CONFIG = {
-        "SETTINGS": {"LIMIT": Setting(10), "GREETING": Setting("")},
-        "VERSION_FILE": str(tmp_path / "version"),
-    }
+def configured(set_raft_config, tmp_path):
+    set_raft_config(
+        SETTINGS={"LIMIT": Setting(10), "GREETING": Setting("")},
+        VERSION_FILE=str(tmp_path / "version"),
+    )
 
 
 @pytest.fixture

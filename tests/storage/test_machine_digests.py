@@ -33,8 +33,8 @@ class Given:
 
 
 @pytest.fixture(autouse=True)
-def _machine(settings, monkeypatch):
-    settings.RAFT_CONFIG = {"STATE_MACHINES": {"given": f"{__name__}.Given", "removed": None}}
+def _machine(set_raft_config, monkeypatch):
+    set_raft_config(STATE_MACHINES={"given": f"{__name__}.Given", "removed": None})
     monkeypatch.setattr(Given, "data", b"")
     monkeypatch.setattr(Given, "snapshots", 0)
     monkeypatch.setattr(transaction, "CHECKED_ENTRIES", 8)
@@ -98,8 +98,8 @@ def test_node_that_has_not_started_has_none():
     assert (stored(), Node.objects.exists()) == ({}, False)
 
 
-def test_project_without_state_machines_makes_no_query(settings, django_assert_num_queries):
-    settings.RAFT_CONFIG = {}
+def test_project_without_state_machines_makes_no_query(set_raft_config, django_assert_num_queries):
+    set_raft_config()
     with django_assert_num_queries(0):
         digests.take_digests("default")
 

@@ -43,8 +43,8 @@ class Echo:
 
 
 @pytest.fixture(autouse=True)
-def release(settings):
-    settings.RAFT_CONFIG = {"STATE_MACHINES": {"echo": f"{__name__}.Echo", "removed": None}}
+def release(set_raft_config):
+    set_raft_config(STATE_MACHINES={"echo": f"{__name__}.Echo", "removed": None})
 
 
 def applied(text, machine="echo"):

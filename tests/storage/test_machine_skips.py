@@ -52,12 +52,12 @@ class Words:
 
 
 @pytest.fixture(autouse=True)
-def node(transactional_db, settings, monkeypatch):
+def node(transactional_db, set_raft_config, monkeypatch):
     monkeypatch.setattr(Words, "mailed", [], raising=False)
-    settings.RAFT_CONFIG = {
-        "STATE_MACHINES": {"words": f"{__name__}.Words"},
-        "SETTINGS": {"LIMIT": Setting(1)},
-    }
+    set_raft_config(
+        STATE_MACHINES={"words": f"{__name__}.Words"},
+        SETTINGS={"LIMIT": Setting(1)},
+    )
     replicate("words", "one")
     return get_node()
 

@@ -22,14 +22,14 @@ only_postgresql = pytest.mark.skipif(connection.vendor != "postgresql", reason="
 
 
 @pytest.fixture
-def deploy(settings):
+def deploy(set_raft_config):
     """Start with this class as the state machine "m", as a new process would."""
 
     def start(machine):
-        settings.RAFT_CONFIG = {
-            "STATE_MACHINES": {"m": f"{__name__}.{machine.__name__}"},
-            "SETTINGS": {"LIMIT": Setting(1)},
-        }
+        set_raft_config(
+            STATE_MACHINES={"m": f"{__name__}.{machine.__name__}"},
+            SETTINGS={"LIMIT": Setting(1)},
+        )
         get_node().tick()
 
     return start

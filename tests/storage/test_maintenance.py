@@ -140,8 +140,8 @@ def test_no_new_command_changes_a_record_of_the_package(command):
         refuse_own_records(command)
 
 
-def test_machines_that_were_pruned_from_the_list_are_found_again(settings):
-    settings.RAFT_CONFIG = {"STATE_MACHINES": {"stock": None}}
+def test_machines_that_were_pruned_from_the_list_are_found_again(set_raft_config):
+    set_raft_config(STATE_MACHINES={"stock": None})
     after([put(**{MACHINES: "[]"}), put(reset=[MACHINES])])
     Change.objects.filter(new_text=None).update(old_text='["stock", "unknown here"]')
     FileContent.objects.create(digest="9f86", stored_at=1.0)

@@ -145,8 +145,8 @@ class Groups:
 
 
 @pytest.fixture
-def _groups(settings):
-    settings.RAFT_CONFIG = {"STATE_MACHINES": {"groups": f"{__name__}.Groups"}}
+def _groups(set_raft_config):
+    set_raft_config(STATE_MACHINES={"groups": f"{__name__}.Groups"})
     get_node().tick()
 
 

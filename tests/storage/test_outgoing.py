@@ -32,8 +32,8 @@ from .helpers import AT, SMALL, leader, put, state_of, storage_of
 
 
 @pytest.fixture(autouse=True)
-def small(transactional_db, settings, monkeypatch):
-    settings.RAFT_CONFIG = {"SNAPSHOT_BYTES": 4000}
+def small(transactional_db, set_raft_config, monkeypatch):
+    set_raft_config(SNAPSHOT_BYTES=4000)
     monkeypatch.setattr("raft_config.storage.spool.PIECE_BYTES", 700)
     monkeypatch.setattr(outgoing, "CHUNKS_AT_ONCE", 3)
     monkeypatch.setattr(snapshot_builder, "RETRY_SECONDS", 0.0)

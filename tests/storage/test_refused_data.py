@@ -57,11 +57,11 @@ class Parcels:
 
 
 @pytest.fixture
-def parcels(settings):
+def parcels(set_raft_config):
     with connection.schema_editor() as editor:
         editor.create_model(Parcel)
     Parcel.objects.create(label="a")
-    settings.RAFT_CONFIG = {"STATE_MACHINES": {"parcels": f"{__name__}.Parcels"}}
+    set_raft_config(STATE_MACHINES={"parcels": f"{__name__}.Parcels"})
     yield
     with connection.schema_editor() as editor:
         editor.delete_model(Parcel)

@@ -27,10 +27,12 @@ def test_router_leads_the_tables_to_their_database_for_reads_and_writes():
     assert router.db_for_read(User) is router.db_for_write(User) is None
 
 
-def test_router_follows_the_settings_unless_there_is_an_alias_of_its_name(settings, monkeypatch):
-    settings.RAFT_CONFIG = {"PEERS": 7}
+def test_router_follows_the_settings_unless_there_is_an_alias_of_its_name(
+    set_raft_config, monkeypatch
+):
+    set_raft_config(PEERS=7)
     assert RaftRouter().db_for_read(Node) == "raft_config"
-    settings.RAFT_CONFIG = {}
+    set_raft_config()
     assert RaftRouter().db_for_read(Node) == "default"
     monkeypatch.setitem(connections.settings, "raft_config", connections.settings["default"])
     assert RaftRouter().db_for_read(Node) == "raft_config"

@@ -35,12 +35,12 @@ from .helpers import IS_SQLITE
 
 
 @pytest.fixture(autouse=True)
-def node(transactional_db, settings, tmp_path):
-    settings.RAFT_CONFIG = {
-        "SETTINGS": {"LIST": Setting("", type="text"), "TERMS": Setting(None, type="file")},
-        "SNAPSHOT_BYTES": 40_000,
-        "VERSION_FILE": str(tmp_path / "version"),
-    }
+def node(transactional_db, set_raft_config, tmp_path):
+    set_raft_config(
+        SETTINGS={"LIST": Setting("", type="text"), "TERMS": Setting(None, type="file")},
+        SNAPSHOT_BYTES=40_000,
+        VERSION_FILE=str(tmp_path / "version"),
+    )
     return get_node()
 
 

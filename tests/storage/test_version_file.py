@@ -29,8 +29,8 @@ from ..support.peers import SECRETS, URLS
 
 
 @pytest.fixture(autouse=True)
-def path(settings, tmp_path):
-    settings.RAFT_CONFIG = {"VERSION_FILE": str(tmp_path / "version")}
+def path(set_raft_config, tmp_path):
+    set_raft_config(VERSION_FILE=str(tmp_path / "version"))
     return tmp_path / "version"
 
 
@@ -52,11 +52,11 @@ def test_process_that_starts_later_knows_the_version():
 
 
 @pytest.mark.parametrize("has_file", [False, True])
-def test_database_in_memory_needs_no_file(monkeypatch, settings, path, has_file):
+def test_database_in_memory_needs_no_file(monkeypatch, set_raft_config, path, has_file):
     """Only this process can change it."""
     monkeypatch.setattr(connection, "vendor", "sqlite")
     monkeypatch.setitem(connection.settings_dict, "NAME", ":memory:")
-    settings.RAFT_CONFIG = {"VERSION_FILE": str(path)} if has_file else {}
+    set_raft_config({"VERSION_FILE": str(path)} if has_file else {})
     file = VersionFile(get_config())
     file.publish(7)
     assert file.version() == 7
@@ -66,12 +66,12 @@ def test_database_in_memory_needs_no_file(monkeypatch, settings, path, has_file)
 
 
 def test_nodes_that_shared_a_file_before_they_had_rows_lose_no_news(
-    monkeypatch, settings, tmp_path
+    monkeypatch, set_raft_config, tmp_path
 ):
     """Without a row, only the settings say which file it is, and they can be the same."""
     monkeypatch.setattr(connection, "vendor", "postgresql")
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
-    settings.RAFT_CONFIG = {}
+    set_raft_config()
     one, other = two_processes()
     assert (one.token() != other.token(), list(tmp_path.iterdir())) == (True, [])
     for version_file in (one, other):
@@ -181,8 +181,8 @@ def test_answering_a_request_never_fails_for_wrong_settings(transactional_db):
         note_served()
 
 
-def test_page_that_is_answered_is_noted(client, settings):
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "URL": URLS["a"], "SECRETS": SECRETS}
+def test_page_that_is_answered_is_noted(client, update_raft_config):
+    update_raft_config(URL=URLS["a"], SECRETS=SECRETS)
     client.get("/nowhere/")
     assert version_file_of(get_config()).has_served_within(60.0)
 

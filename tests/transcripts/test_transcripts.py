@@ -30,13 +30,13 @@ CASES = [
 
 
 @pytest.fixture
-def shop(settings, tmp_path, transactional_db):
+def shop(settings, set_raft_config, tmp_path, transactional_db):
     version_file = str(tmp_path / "version")
-    settings.RAFT_CONFIG = {
-        "CLUSTER_ID": "shop",
-        "SETTINGS": SETTINGS,
-        "VERSION_FILE": version_file,
-    }
+    set_raft_config(
+        CLUSTER_ID="shop",
+        SETTINGS=SETTINGS,
+        VERSION_FILE=version_file,
+    )
     settings.TIME_ZONE = "UTC"
     with time_machine.travel(START, tick=False) as clock:
         yield Shop(clock)

@@ -67,13 +67,15 @@ KEY = "for the tests only, and long enough for that"
 
 
 @pytest.fixture(autouse=True)
-def declare(settings, tmp_path, transactional_db, caplog):
+def declare(set_raft_config, tmp_path, transactional_db, caplog):
     def declare(names=(), options=(), **others):
-        settings.RAFT_CONFIG = {
-            "SETTINGS": {**dict.fromkeys(names, PAYMENTS), "LIMIT": Setting(10), **others},
-            "VERSION_FILE": str(tmp_path / "version"),
-            **dict(options),
-        }
+        set_raft_config(
+            {
+                "SETTINGS": {**dict.fromkeys(names, PAYMENTS), "LIMIT": Setting(10), **others},
+                "VERSION_FILE": str(tmp_path / "version"),
+                **dict(options),
+            }
+        )
 
     declare(EVERYTHING)
     yield declare

@@ -27,12 +27,12 @@ from .later_release import (
 
 
 @pytest.fixture(autouse=True)
-def _declared(settings, tmp_path, transactional_db):
-    settings.RAFT_CONFIG = {
-        "SETTINGS": {"KEY": PAYMENTS, "TOKEN": Setting("", secret=True)},
-        "VERSION_FILE": str(tmp_path / "version"),
-        "ENCRYPTION_KEYS": ["for the tests only, and long enough for that"],
-    }
+def _declared(set_raft_config, tmp_path, transactional_db):
+    set_raft_config(
+        SETTINGS={"KEY": PAYMENTS, "TOKEN": Setting("", secret=True)},
+        VERSION_FILE=str(tmp_path / "version"),
+        ENCRYPTION_KEYS=["for the tests only, and long enough for that"],
+    )
 
 
 def findings():
@@ -69,11 +69,11 @@ def test_doctor_reports_a_value_once_if_its_base_and_its_rule_are_unreadable():
     assert len(findings()) == 1
 
 
-def test_migrate_without_the_key_does_not_call_a_secret_unreadable(settings):
+def test_migrate_without_the_key_does_not_call_a_secret_unreadable(update_raft_config):
     config.TOKEN = "hunter2"
     store({"KEY": value(value="wallet")})
     other_keys = ["another key for the tests, which is long enough too"]
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "ENCRYPTION_KEYS": other_keys}
+    update_raft_config(ENCRYPTION_KEYS=other_keys)
 
     messages = checks.run_checks(tags=["raft_config"], databases=["default"])
 

@@ -10,14 +10,14 @@ from .sales import START, at
 
 
 @pytest.fixture
-def deploy(settings, tmp_path, transactional_db):
+def deploy(set_raft_config, tmp_path, transactional_db):
     def deploy(**declared):
         declared = {"FEE": Setting(5), "BANNER": Setting("none"), **declared}
-        settings.RAFT_CONFIG = {
-            "SETTINGS": {name: setting for name, setting in declared.items() if setting},
-            "VERSION_FILE": str(tmp_path / "version"),
-            "ENCRYPTION_KEYS": ["for the tests only, and long enough for that"],
-        }
+        set_raft_config(
+            SETTINGS={name: setting for name, setting in declared.items() if setting},
+            VERSION_FILE=str(tmp_path / "version"),
+            ENCRYPTION_KEYS=["for the tests only, and long enough for that"],
+        )
 
     deploy()
     return deploy

@@ -25,14 +25,14 @@ from ..live.test_conditional import respond
 
 
 @pytest.fixture(autouse=True)
-def site(settings, tmp_path, transactional_db):
+def site(settings, set_raft_config, tmp_path, transactional_db):
     """Adds keys to RAFT_CONFIG."""
-    settings.RAFT_CONFIG = {
-        "NODE_ID": "b",
-        "SETTINGS": {"FLAG": Setting(default=False)},
-        "CONTEXT": lambda _request: dict.fromkeys(("plan", "orders", "tenant")),
-        "VERSION_FILE": str(tmp_path / "version"),
-    }
+    set_raft_config(
+        NODE_ID="b",
+        SETTINGS={"FLAG": Setting(default=False)},
+        CONTEXT=lambda _request: dict.fromkeys(("plan", "orders", "tenant")),
+        VERSION_FILE=str(tmp_path / "version"),
+    )
     return lambda **keys: setattr(settings, "RAFT_CONFIG", settings.RAFT_CONFIG | keys)
 
 

@@ -50,8 +50,8 @@ pytestmark = pytest.mark.django_db(transaction=True)
 
 
 @pytest.fixture(autouse=True)
-def configured(settings, tmp_path):
-    settings.RAFT_CONFIG = {"SETTINGS": SETTINGS, "VERSION_FILE": str(tmp_path / "version")}
+def configured(set_raft_config, tmp_path):
+    set_raft_config(SETTINGS=SETTINGS, VERSION_FILE=str(tmp_path / "version"))
 
 
 # -- writes
@@ -127,11 +127,11 @@ def test_name_cannot_be_set_and_reset_together():
         config.update({"LIMIT": 20}, reset=["LIMIT"])
 
 
-def test_reset_setting_follows_a_changed_default(settings):
+def test_reset_setting_follows_a_changed_default(update_raft_config):
     config.set("LIMIT", 20)
     config.reset("LIMIT")
     assert config.source("LIMIT") == "default"
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"LIMIT": Setting(99)}}
+    update_raft_config(SETTINGS={"LIMIT": Setting(99)})
     assert config.LIMIT == 99
 
 
@@ -300,13 +300,13 @@ def test_impossible_time_is_refused(times, message):
 # -- options of a declaration
 
 
-def test_values_that_do_not_fit_together_are_refused(settings):
+def test_values_that_do_not_fit_together_are_refused(update_raft_config):
     def clean(values):
         if values["LOW"] > values["HIGH"]:
             raise ValidationError({"LOW": "must not be above HIGH"})
 
     pair = {"LOW": Setting(1), "HIGH": Setting(5)}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": pair, "CLEAN": clean}
+    update_raft_config(SETTINGS=pair, CLEAN=clean)
     config.update({"LOW": 8, "HIGH": 9})
     with pytest.raises(ValidationError, match="above HIGH"):
         config.set("LOW", 10)
@@ -315,26 +315,26 @@ def test_values_that_do_not_fit_together_are_refused(settings):
     assert config.LOW == 8
 
 
-def test_environment_wins_and_cannot_be_changed_here(settings, monkeypatch):
+def test_environment_wins_and_cannot_be_changed_here(update_raft_config, monkeypatch):
     declared = {"LIMIT": Setting(10, env="SHOP_LIMIT")}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    update_raft_config(SETTINGS=declared)
     config.set("LIMIT", 20)
     assert config.source("LIMIT") == "cluster"
     monkeypatch.setenv("SHOP_LIMIT", "30")
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG}  # as in a process that starts with it
+    update_raft_config()  # as in a process that starts with it
     assert config.LIMIT == 30
     assert config.source("LIMIT") == "environment"
     with pytest.raises(InvalidCommandError, match="environment variable SHOP_LIMIT"):
         config.set("LIMIT", 40)
 
 
-def test_environment_wins_over_stored_rules_too(settings, monkeypatch):
+def test_environment_wins_over_stored_rules_too(update_raft_config, monkeypatch):
     declared = {"LIMIT": Setting(10, env="SHOP_LIMIT")}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    update_raft_config(SETTINGS=declared)
     config.set("LIMIT", Conditional(20, {"user is ada": 25}))
     assert config.context(user="ada").LIMIT == 25
     monkeypatch.setenv("SHOP_LIMIT", "30")
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG}  # as in a process that starts with it
+    update_raft_config()  # as in a process that starts with it
     assert config.context(user="ada").LIMIT == 30
 
 
@@ -357,10 +357,10 @@ def test_linearizable_read_of_an_unknown_name_fails_without_a_leader(monkeypatch
         config.read("UNKNOWN", consistency="linearizable")
 
 
-def test_renamed_setting_keeps_its_value_until_it_is_changed(settings):
+def test_renamed_setting_keeps_its_value_until_it_is_changed(update_raft_config):
     config.set("LIMIT", 20)
     renamed = {"MAXIMUM": Setting(10, renamed_from=("LIMIT",))}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": renamed}
+    update_raft_config(SETTINGS=renamed)
     assert config.MAXIMUM == 20
     assert config.source("MAXIMUM") == "cluster"
     index = latest().stored["LIMIT"].index
@@ -372,10 +372,12 @@ def test_renamed_setting_keeps_its_value_until_it_is_changed(settings):
 
 
 @pytest.mark.slow
-def test_temporary_change_of_a_renamed_setting_ends_with_the_value_of_its_former_name(settings):
+def test_temporary_change_of_a_renamed_setting_ends_with_the_value_of_its_former_name(
+    update_raft_config,
+):
     config.set("LIMIT", 20)
     renamed = {"MAXIMUM": Setting(10, renamed_from=("LIMIT",))}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": renamed}
+    update_raft_config(SETTINGS=renamed)
     config.set("MAXIMUM", 30, expires_at=timezone.now() + timedelta(seconds=1))
     assert config.MAXIMUM == 30
 
@@ -387,21 +389,21 @@ def test_temporary_change_of_a_renamed_setting_ends_with_the_value_of_its_former
     assert config.MAXIMUM == 20
 
 
-def test_change_of_a_renamed_setting_leaves_the_schedule_of_another_one_alone(settings):
+def test_change_of_a_renamed_setting_leaves_the_schedule_of_another_one_alone(update_raft_config):
     config.set("SITE_NAME", "Deli", apply_at=timezone.now() + timedelta(days=1))
     before = config.set("LIMIT", 20)
     renamed = {
         "MAXIMUM": Setting(10, renamed_from="LIMIT"),
         "TITLE": Setting("Shop", renamed_from="SITE_NAME"),
     }
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": renamed}
+    update_raft_config(SETTINGS=renamed)
     assert config.set("MAXIMUM", 30) == before + 1
 
 
-def test_compare_and_set_of_a_renamed_setting_uses_the_value_of_its_former_name(settings):
+def test_compare_and_set_of_a_renamed_setting_uses_the_value_of_its_former_name(update_raft_config):
     config.set("LIMIT", 20)
     renamed = {"MAXIMUM": Setting(10, renamed_from=("LIMIT",))}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": renamed}
+    update_raft_config(SETTINGS=renamed)
     assert not config.compare_and_set("MAXIMUM", 10, 30)
     assert config.compare_and_set("MAXIMUM", 20, 30)
     assert config.MAXIMUM == 30

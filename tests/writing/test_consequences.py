@@ -31,10 +31,10 @@ WITH_STAFF = Conditional(5, {"staff": 2})
 
 
 @pytest.fixture(autouse=True)
-def deploy(settings, tmp_path, transactional_db):
+def deploy(set_raft_config, tmp_path, transactional_db):
     def deploy(declarations, **others):
         file = str(tmp_path / "version")
-        settings.RAFT_CONFIG = {"SETTINGS": declarations, "VERSION_FILE": file, **others}
+        set_raft_config({"SETTINGS": declarations, "VERSION_FILE": file, **others})
 
     deploy({"FEE": Setting(5), "OPEN": Setting(default=False)})
     return deploy

@@ -40,7 +40,7 @@ COMMENT = "Typed by Ada"
 
 
 @pytest.fixture
-def ada(settings, tmp_path, transactional_db, monkeypatch):
+def ada(settings, set_raft_config, tmp_path, transactional_db, monkeypatch):
     declared = {
         "PRICE": Setting(0),
         "FEE": Setting(0, approval=True),
@@ -48,7 +48,7 @@ def ada(settings, tmp_path, transactional_db, monkeypatch):
         "TERMS": Setting(None, type="file"),
         "OTHER": Setting(0),
     }
-    settings.RAFT_CONFIG = {"SETTINGS": declared, "VERSION_FILE": str(tmp_path / "version")}
+    set_raft_config(SETTINGS=declared, VERSION_FILE=str(tmp_path / "version"))
     settings.TIME_ZONE = "UTC"
     monkeypatch.chdir(tmp_path)
     User.objects.create(username="bob", is_superuser=True)

@@ -87,9 +87,9 @@ def test_a_record_of_the_package_is_not_a_change(deploy):
 
 
 @pytest.fixture
-def small_entries(deploy, settings):
+def small_entries(deploy, update_raft_config):
     declared = {name: Setting("", type="text") for name in LARGE}
-    settings.RAFT_CONFIG = settings.RAFT_CONFIG | {"SETTINGS": declared, "MAX_COMMAND_BYTES": 4000}
+    update_raft_config(SETTINGS=declared, MAX_COMMAND_BYTES=4000)
 
 
 def test_a_large_change_is_done_although_its_parts_cannot_be_cleaned_up(small_entries):
@@ -104,9 +104,9 @@ def test_the_id_for_the_retry_of_a_large_change_is_not_that_of_a_part(small_entr
     assert (response.status_code, response.json()["request_id"]) == (504, "whole")
 
 
-def test_the_id_for_the_retry_of_an_upload_is_not_that_of_its_content(ada, settings):
+def test_the_id_for_the_retry_of_an_upload_is_not_that_of_its_content(ada, update_raft_config):
     declared = {"TERMS": Setting(None, type="file")}
-    settings.RAFT_CONFIG = settings.RAFT_CONFIG | {"SETTINGS": declared}
+    update_raft_config(SETTINGS=declared)
     with database_fails_after(Command):
         response = patch(ada, values={"TERMS": "data:text/plain;base64,SGk="}, request_id="whole")
     assert (response.status_code, response.json()["request_id"]) == (504, "whole")

@@ -26,12 +26,12 @@ def nested(depth=100_000):
 
 
 @pytest.fixture(autouse=True)
-def configured(settings, tmp_path, transactional_db):
-    settings.RAFT_CONFIG = {
-        "VERSION_FILE": str(tmp_path / "version"),
-        "MAX_COMMAND_BYTES": LIMIT,
-        "ENCRYPTION_KEYS": ["for the tests only, and long enough for that"],
-        "SETTINGS": {
+def configured(set_raft_config, tmp_path, transactional_db):
+    set_raft_config(
+        VERSION_FILE=str(tmp_path / "version"),
+        MAX_COMMAND_BYTES=LIMIT,
+        ENCRYPTION_KEYS=["for the tests only, and long enough for that"],
+        SETTINGS={
             "ANY": Setting([1], validators=[validated.append]),
             "IDS": Setting([], type=list[int], validators=[validated.append]),
             "SECRET": Setting([1], secret=True),
@@ -39,7 +39,7 @@ def configured(settings, tmp_path, transactional_db):
             "CHOSEN": Setting([1], choices=[(1, "One")]),
             "TEXT": Setting(""),
         },
-    }
+    )
     declared()
     validated.clear()
 

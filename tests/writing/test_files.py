@@ -36,14 +36,14 @@ SVG = b'<?xml version="1.0"?>\n<svg xmlns="http://www.w3.org/2000/svg"><script>a
 
 
 @pytest.fixture(autouse=True)
-def _site(settings, tmp_path, transactional_db):
-    settings.RAFT_CONFIG = {
-        "SETTINGS": {
+def _site(set_raft_config, tmp_path, transactional_db):
+    set_raft_config(
+        SETTINGS={
             "LOGO": Setting(None, "On each page", type="image"),
             "TERMS": Setting(None, type="file"),
         },
-        "VERSION_FILE": str(tmp_path / "version"),
-    }
+        VERSION_FILE=str(tmp_path / "version"),
+    )
     get_node().tick()
 
 
@@ -404,14 +404,14 @@ def test_field_of_a_file_has_changed_only_with_another_file():
 
 
 @pytest.mark.parametrize("option", [{"env": "SHOP_LOGO"}, {"secret": True}])
-def test_file_cannot_be_secret_or_come_from_the_environment(settings, option):
-    settings.RAFT_CONFIG = {"SETTINGS": {"LOGO": Setting(None, type="image", **option)}}
+def test_file_cannot_be_secret_or_come_from_the_environment(set_raft_config, option):
+    set_raft_config(SETTINGS={"LOGO": Setting(None, type="image", **option)})
     with pytest.raises(ConfigurationError, match="cannot use env or secret"):
         declared()
 
 
-def test_json_value_that_describes_a_file_needs_no_content(settings):
-    settings.RAFT_CONFIG = settings.RAFT_CONFIG | {"SETTINGS": {"FIELD": Setting({}, type="json")}}
+def test_json_value_that_describes_a_file_needs_no_content(update_raft_config):
+    update_raft_config(SETTINGS={"FIELD": Setting({}, type="json")})
     field = {"digest": "a" * 64, "name": "terms.pdf", "size": 7, "type": "file"}
     config.FIELD = field
     assert config["FIELD"] == field

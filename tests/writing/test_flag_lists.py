@@ -17,13 +17,13 @@ MIDNIGHT = dt.datetime(2025, 3, 2, tzinfo=dt.timezone.utc)
 
 
 @pytest.fixture(autouse=True)
-def _declared(settings, tmp_path, transactional_db):
+def _declared(settings, set_raft_config, tmp_path, transactional_db):
     settings.TIME_ZONE = "UTC"
-    settings.RAFT_CONFIG = {
-        "SETTINGS": {"BETA": Setting(default=False)},
-        "CONTEXT": lambda _request: {"tenant": None},
-        "VERSION_FILE": str(tmp_path / "version"),
-    }
+    set_raft_config(
+        SETTINGS={"BETA": Setting(default=False)},
+        CONTEXT=lambda _request: {"tenant": None},
+        VERSION_FILE=str(tmp_path / "version"),
+    )
 
 
 def listing(operands):

@@ -39,12 +39,12 @@ TEXTS = {"A": "a" * 2500, "B": "ü" * 1200, "C": '"\n' * 300}
 
 
 @pytest.fixture(autouse=True)
-def node(settings, tmp_path):
-    settings.RAFT_CONFIG = {
-        "SETTINGS": {name: Setting("", type="text") for name in (*TEXTS, "D")},
-        "MAX_COMMAND_BYTES": LIMIT,
-        "VERSION_FILE": str(tmp_path / "version"),
-    }
+def node(set_raft_config, tmp_path):
+    set_raft_config(
+        SETTINGS={name: Setting("", type="text") for name in (*TEXTS, "D")},
+        MAX_COMMAND_BYTES=LIMIT,
+        VERSION_FILE=str(tmp_path / "version"),
+    )
 
 
 def test_large_change_is_one_change_with_one_note():

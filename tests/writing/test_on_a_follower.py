@@ -93,15 +93,15 @@ class Cluster:
 
 
 @pytest.fixture
-def cluster(settings, tmp_path, transactional_db, monkeypatch):
-    settings.RAFT_CONFIG = {
-        "SETTINGS": {"PRICE": Setting(10), "OTHER": Setting(0), "OPEN": Setting(default=True)},
-        "NODE_ID": "a",
-        "PEERS": URLS,
-        "SECRETS": SECRETS,
-        "VERSION_FILE": str(tmp_path / "version"),
-        "WRITE_TIMEOUT_SECONDS": PATIENCE_SECONDS,
-    }
+def cluster(set_raft_config, tmp_path, transactional_db, monkeypatch):
+    set_raft_config(
+        SETTINGS={"PRICE": Setting(10), "OTHER": Setting(0), "OPEN": Setting(default=True)},
+        NODE_ID="a",
+        PEERS=URLS,
+        SECRETS=SECRETS,
+        VERSION_FILE=str(tmp_path / "version"),
+        WRITE_TIMEOUT_SECONDS=PATIENCE_SECONDS,
+    )
     monkeypatch.chdir(tmp_path)
     (tmp_path / "file.json").write_text(json.dumps(FILE))
     node = adopt(make_node(Peers()))

@@ -16,11 +16,11 @@ WARNING = "FLAG: the rule for staff makes no difference, because it is on for ev
 
 
 @pytest.fixture
-def site(settings, tmp_path, transactional_db):
-    settings.RAFT_CONFIG = {
-        "SETTINGS": {"FLAG": Setting(default=False)},
-        "VERSION_FILE": str(tmp_path / "version"),
-    }
+def site(set_raft_config, tmp_path, transactional_db):
+    set_raft_config(
+        SETTINGS={"FLAG": Setting(default=False)},
+        VERSION_FILE=str(tmp_path / "version"),
+    )
 
 
 @pytest.mark.parametrize(

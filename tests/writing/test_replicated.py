@@ -51,8 +51,8 @@ WRITES = {
 
 
 @pytest.fixture
-def item(transactional_db, settings):
-    settings.RAFT_CONFIG = {"STATE_MACHINES": {"stock": f"{__name__}.Stock"}}
+def item(transactional_db, set_raft_config):
+    set_raft_config(STATE_MACHINES={"stock": f"{__name__}.Stock"})
     with connection.schema_editor() as editor:
         editor.create_model(Shelf)
         editor.create_model(Item)

@@ -51,10 +51,10 @@ WHO = {"user": "ada", "comment": "Why", "request_id": "same"}
 
 
 @pytest.fixture
-def deploy(settings, tmp_path, transactional_db, monkeypatch):
+def deploy(settings, set_raft_config, tmp_path, transactional_db, monkeypatch):
     def deploy(**options):
         declared = {"PRICE": Setting(10, **options), "OPEN": Setting(default=True, **options)}
-        settings.RAFT_CONFIG = {"SETTINGS": declared, "VERSION_FILE": str(tmp_path / "version")}
+        set_raft_config(SETTINGS=declared, VERSION_FILE=str(tmp_path / "version"))
 
     deploy()
     settings.TIME_ZONE = "UTC"
@@ -398,10 +398,10 @@ def test_a_retry_of_an_approval_tells_only_what_its_reader_may_see(deploy, ada):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("words", ["set COST=13 --expires-at +1d", "reset COST", "stale --prune"])
-def test_a_retry_after_a_rename_has_the_present_name(words, deploy, settings):
+def test_a_retry_after_a_rename_has_the_present_name(words, deploy, update_raft_config):
     changed(deploy)
     renamed = {"COST": Setting(10, renamed_from="PRICE")}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": renamed}
+    update_raft_config(SETTINGS=renamed)
     attempts = by_cli(words, 0, None, "--json")
 
     first, second = next(attempts).json, next(attempts).json

@@ -18,8 +18,8 @@ WARNING = 'IDS: the default has items of type int, but these are not: ["17"].'
         (None, []),
     ],
 )
-def test_only_items_of_another_type_are_named(settings, tmp_path, value, warnings):
+def test_only_items_of_another_type_are_named(set_raft_config, tmp_path, value, warnings):
     declared = {"IDS": Setting([1])}
-    settings.RAFT_CONFIG = {"SETTINGS": declared, "VERSION_FILE": tmp_path / "version"}
+    set_raft_config(SETTINGS=declared, VERSION_FILE=tmp_path / "version")
     consequences = ChangePlan({"IDS": value}).effects().consequences
     assert [one.text for one in consequences if one.is_warning] == warnings

@@ -33,15 +33,17 @@ STAFF = User(username="ada", is_staff=True)
 
 
 @pytest.fixture(autouse=True)
-def declare(settings, tmp_path, transactional_db):
+def declare(set_raft_config, tmp_path, transactional_db):
     def deploy(options=(), **declared):
-        settings.RAFT_CONFIG = {
-            "SETTINGS": {
-                name: setting for name, setting in (SETTINGS | declared).items() if setting
-            },
-            "VERSION_FILE": str(tmp_path / "version"),
-            **dict(options),
-        }
+        set_raft_config(
+            {
+                "SETTINGS": {
+                    name: setting for name, setting in (SETTINGS | declared).items() if setting
+                },
+                "VERSION_FILE": str(tmp_path / "version"),
+                **dict(options),
+            }
+        )
 
     deploy()
     return deploy

@@ -11,11 +11,11 @@ WARNING = "does not keep its rules"
 
 
 @pytest.fixture(autouse=True)
-def _rules_of_another_type(settings, tmp_path, transactional_db):
+def _rules_of_another_type(set_raft_config, tmp_path, transactional_db):
     as_text = {"SETTINGS": {"IDS": Setting("")}, "VERSION_FILE": str(tmp_path / "version")}
-    settings.RAFT_CONFIG = as_text
+    set_raft_config(as_text)
     config.IDS = Conditional("1, n/a", {"staff": "2"})
-    settings.RAFT_CONFIG = as_text | {"SETTINGS": {"IDS": Setting([], type=list[int])}}
+    set_raft_config(as_text, SETTINGS={"IDS": Setting([], type=list[int])})
 
 
 def output_of(*words):

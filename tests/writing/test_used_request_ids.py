@@ -22,14 +22,14 @@ SAME = {"request_id": "same"}
 
 
 @pytest.fixture
-def declare(deploy, settings):
+def declare(deploy, settings, update_raft_config):
     def declare(**more):
         declared = settings.RAFT_CONFIG["SETTINGS"] | more
         keys = ["for the tests only, and long enough for that"]
-        settings.RAFT_CONFIG = settings.RAFT_CONFIG | {
-            "SETTINGS": declared,
-            "ENCRYPTION_KEYS": keys,
-        }
+        update_raft_config(
+            SETTINGS=declared,
+            ENCRYPTION_KEYS=keys,
+        )
 
     return declare
 
