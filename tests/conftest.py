@@ -223,15 +223,13 @@ def node(transactional_db):
 
 
 @pytest.fixture
-def raft_settings(tmp_path):
+def raft_settings(tmp_path, set_raft_config):
     """Those of the node a of three."""
-    from django.test import override_settings  # noqa: PLC0415 - before Django is set up it cannot be
-
-    from .support.peers import SECRETS, URLS  # noqa: PLC0415 - likewise
+    from .support.peers import SECRETS, URLS  # noqa: PLC0415 - needs Django to be set up
 
     config = {"NODE_ID": "a", "PEERS": URLS, "SECRETS": SECRETS, "VERSION_FILE": tmp_path / "v"}
-    with override_settings(RAFT_CONFIG=config):
-        yield config
+    set_raft_config(config)
+    return config
 
 
 @pytest.fixture

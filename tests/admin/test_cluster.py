@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 
 import pytest
-from django.test import override_settings
 
 from raft_config import cluster
 from raft_config.admin.cluster import charts
@@ -77,15 +76,14 @@ def test_picture_is_the_part_that_refreshes_and_is_never_kept(editor):
     assert "<desc" in markup_of(response)
 
 
-def test_end_of_the_log_is_readable_and_tells_no_secret(editor):
+def test_end_of_the_log_is_readable_and_tells_no_secret(editor, set_raft_config):
     secret = Setting("", secret=True)
-    config = {
-        "SETTINGS": {**SETTINGS, "KEY": secret},
-        "ENCRYPTION_KEYS": ["for the tests only, and long enough for that"],
-    }
-    with override_settings(RAFT_CONFIG=config):
-        proposals.propose({"KEY": "hunter2", "LIMIT": 77}, user="bob")
-        text = editor.text(CLUSTER)
+    set_raft_config(
+        SETTINGS={**SETTINGS, "KEY": secret},
+        ENCRYPTION_KEYS=["for the tests only, and long enough for that"],
+    )
+    proposals.propose({"KEY": "hunter2", "LIMIT": 77}, user="bob")
+    text = editor.text(CLUSTER)
     assert f"KEY = {MASK}, LIMIT = 77 (bob)" in text
     assert "hunter2" not in text
 

@@ -130,7 +130,8 @@ def test_conflict_with_the_release_before_a_rename_offers_the_choice(
     elsewhere(LIMIT=11)
     before = settings.RAFT_CONFIG
     renamed = before | {"SETTINGS": {"CAP": Setting(10, renamed_from="LIMIT")}}
-    settings.RAFT_CONFIG, url = renamed, f"{EDIT}?name=CAP"
+    set_raft_config(renamed)
+    url = f"{EDIT}?name=CAP"
     data = editor.form(url)
     set_raft_config(before)
     elsewhere(LIMIT=12)

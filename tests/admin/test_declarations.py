@@ -60,8 +60,7 @@ ALL = f"{EDIT}?group=All"
 @pytest.fixture
 def declare(update_raft_config):
     def declare(declarations):
-        given = {"SETTINGS": declarations, "FIELDS": FIELDS, "FIELDSETS": {"All": [*declarations]}}
-        update_raft_config(given)
+        update_raft_config(SETTINGS=declarations, FIELDS=FIELDS, FIELDSETS={"All": [*declarations]})
         assert problems() == []
 
     return declare

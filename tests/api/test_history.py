@@ -279,7 +279,8 @@ def test_change_under_a_former_name_conflicts_with_an_older_version(api, site, s
     older = site.RAFT_CONFIG
     renamed = {"PAGE_SIZE": Setting(10, renamed_from="MAX_ITEMS")}
     change({"MAX_ITEMS": 30})
-    site.RAFT_CONFIG = newer = {**older, "SETTINGS": renamed}
+    newer = {**older, "SETTINGS": renamed}
+    set_raft_config(newer)
     seen = api.get().headers["ETag"]
     set_raft_config(older)
     change({"MAX_ITEMS": 40})

@@ -13,7 +13,6 @@ import pytest
 from celery.beat import Service
 from django.core.management import CommandError, call_command
 from django.db import OperationalError
-from django.test import override_settings
 
 from raft_config import models
 from raft_config.management.commands import raft_node
@@ -28,16 +27,14 @@ ROOT = Path(__file__).resolve().parents[2]
 
 
 @pytest.fixture(autouse=True)
-def raft_settings(tmp_path):
-    config = {
-        "NODE_ID": "a",
-        "PEERS": URLS,
-        "SECRETS": SECRETS,
-        "TICK_INTERVAL_SECONDS": 0.1,
-        "VERSION_FILE": tmp_path / "version",
-    }
-    with override_settings(RAFT_CONFIG=config):
-        yield
+def raft_settings(tmp_path, set_raft_config):
+    set_raft_config(
+        NODE_ID="a",
+        PEERS=URLS,
+        SECRETS=SECRETS,
+        TICK_INTERVAL_SECONDS=0.1,
+        VERSION_FILE=tmp_path / "version",
+    )
 
 
 @pytest.fixture

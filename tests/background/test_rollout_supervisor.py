@@ -8,7 +8,6 @@ from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
-from django.test import override_settings
 
 from raft_config import rollouts
 from raft_config.cluster.report import overview
@@ -33,9 +32,8 @@ HEALTHY = {
 
 
 @pytest.fixture
-def raft_settings(raft_settings):
-    with override_settings(RAFT_CONFIG={**raft_settings, "SETTINGS": {"FLAG": Setting(False)}}):
-        yield
+def raft_settings(raft_settings, update_raft_config):
+    update_raft_config(SETTINGS={"FLAG": Setting(False)})
 
 
 @pytest.fixture

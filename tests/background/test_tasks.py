@@ -17,7 +17,6 @@ from celery.beat import Scheduler
 from celery.signals import worker_process_shutdown, worker_shutdown
 from django.apps import apps
 from django.db import OperationalError, connections
-from django.test import override_settings
 from kombu.common import Broadcast
 
 from raft_config import tasks
@@ -45,17 +44,15 @@ TICK = 0.2
 
 
 @pytest.fixture(autouse=True)
-def raft_settings(tmp_path, monkeypatch):
+def raft_settings(tmp_path, monkeypatch, set_raft_config):
     monkeypatch.setattr(tasks, "_drive", tasks.Drive())
-    config = {
-        "NODE_ID": "a",
-        "PEERS": URLS,
-        "SECRETS": SECRETS,
-        "TICK_INTERVAL_SECONDS": TICK,
-        "VERSION_FILE": tmp_path / "version",
-    }
-    with override_settings(RAFT_CONFIG=config):
-        yield
+    set_raft_config(
+        NODE_ID="a",
+        PEERS=URLS,
+        SECRETS=SECRETS,
+        TICK_INTERVAL_SECONDS=TICK,
+        VERSION_FILE=tmp_path / "version",
+    )
 
 
 @pytest.fixture

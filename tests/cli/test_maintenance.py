@@ -39,8 +39,7 @@ FILES = "raft_config:files"
 @pytest.fixture
 def deploy(update_raft_config):
     def deploy(keys=(OLD_KEY,), **declared):
-        changed = {"SETTINGS": declared, "ENCRYPTION_KEYS": list(keys)}
-        update_raft_config(changed)
+        update_raft_config(SETTINGS=declared, ENCRYPTION_KEYS=list(keys))
 
     return deploy
 

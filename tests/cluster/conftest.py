@@ -3,7 +3,6 @@
 import sys
 
 import pytest
-from django.test import override_settings
 
 from raft_config.core import messages
 from raft_config.node.copies import CopyCheck
@@ -24,7 +23,7 @@ from .sites import REAL, Sites, make_empty_database
 
 
 @pytest.fixture
-def raft_settings(tmp_path, transactional_db):
+def raft_settings(tmp_path, transactional_db, set_raft_config, settings):
     config = {
         "NODE_ID": "a",
         "PEERS": URLS,
@@ -33,9 +32,9 @@ def raft_settings(tmp_path, transactional_db):
         "WRITE_TIMEOUT_SECONDS": 4.0,
     }
     # Peers that answer in this process have addresses as of other machines.
-    silenced = ["raft_config.W021"]
-    with override_settings(RAFT_CONFIG=config, SILENCED_SYSTEM_CHECKS=silenced):
-        yield config
+    settings.SILENCED_SYSTEM_CHECKS = ["raft_config.W021"]
+    set_raft_config(config)
+    return config
 
 
 @pytest.fixture

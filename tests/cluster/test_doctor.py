@@ -95,15 +95,15 @@ def test_finding_keeps_the_fields_that_scripts_know(well):
 
 
 @pytest.fixture
-def joining(raft_settings, peers):
+def joining(raft_settings, peers, set_raft_config):
     """A node without a log that runs with JOIN."""
     own = {"NODE_ID": "d", "URL": "http://d.test/raft", "JOIN": "http://a.test/raft"}
     kept = {option: raft_settings[option] for option in ("SECRETS", "VERSION_FILE")}
     peers.found = {"http://a.test/raft": "a"}
-    with override_settings(RAFT_CONFIG={**own, **kept}):
-        node = adopt(make_node(peers))
-        yield node
-        node.close()
+    set_raft_config({**own, **kept})
+    node = adopt(make_node(peers))
+    yield node
+    node.close()
 
 
 def test_newcomer_is_advised_to_start_its_driver_and_not_to_start_voters(joining):
@@ -355,10 +355,9 @@ def test_declarations_differ_in_what_decides_a_value(ours, theirs, how):
 
 
 @pytest.fixture
-def unreadable(raft_settings, request):
+def unreadable(raft_settings, request, update_raft_config):
     """LIMIT is declared as a number here, and has a list as its value and as its next one."""
-    raft_settings["SETTINGS"] = {"LIMIT": Setting(1), "OLD": Setting(1)}
-    get_config.cache_clear()
+    update_raft_config(SETTINGS={"LIMIT": Setting(1), "OLD": Setting(1)})
     leader = request.getfixturevalue("well")
     command = decode_command(put("LIMIT", Setting([]).encode([1])))
     leader.store(command, 5)
@@ -401,9 +400,9 @@ def test_value_is_left_alone_while_a_node_cannot_be_compared(unreadable, peers, 
 
 
 @pytest.mark.parametrize("more", [{}, {"NOTIFY": [{"MAIL": ["team@example.com"]}]}])
-def test_doctor_stores_nothing_on_an_unused_site(transactional_db, tmp_path, more):
-    with override_settings(RAFT_CONFIG={"VERSION_FILE": str(tmp_path / "version"), **more}):
-        assert doctor()["findings"][0]["code"] == "single-node"
+def test_doctor_stores_nothing_on_an_unused_site(transactional_db, tmp_path, more, set_raft_config):
+    set_raft_config({"VERSION_FILE": str(tmp_path / "version"), **more})
+    assert doctor()["findings"][0]["code"] == "single-node"
     assert not NodeRow.objects.exists()
 
 

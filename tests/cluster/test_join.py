@@ -6,7 +6,6 @@ from dataclasses import replace
 from unittest.mock import Mock
 
 import pytest
-from django.test import override_settings
 
 from raft_config.background.driver import drive_or_raise
 from raft_config.cluster.operate.join import add_joining_node, forget_all, join_cluster
@@ -47,13 +46,13 @@ NEWCOMER = {
 
 
 @pytest.fixture
-def node(tmp_path):
-    with override_settings(RAFT_CONFIG={**NEWCOMER, "VERSION_FILE": tmp_path / "version"}):
-        made = adopt(make_node(Peers()))
-        made.transport.found = {URLS["b"]: "b"}
-        made.transport.answers["join"] = lambda **_: {"index": 5}
-        yield made
-        made.close()
+def node(tmp_path, set_raft_config):
+    set_raft_config(NEWCOMER, VERSION_FILE=tmp_path / "version")
+    made = adopt(make_node(Peers()))
+    made.transport.found = {URLS["b"]: "b"}
+    made.transport.answers["join"] = lambda **_: {"index": 5}
+    yield made
+    made.close()
 
 
 def test_newcomer_knows_no_members_and_never_campaigns(node):
@@ -111,12 +110,10 @@ def test_driver_asks_only_the_cluster_that_the_node_waits_for(node, generation, 
     assert any(name == "join" for _, _, name, _ in node.transport.calls) == joins
 
 
-def test_renamed_node_does_not_ask_to_be_added(node, caplog):
+def test_renamed_node_does_not_ask_to_be_added(node, caplog, set_raft_config):
     assert node.state.node_id == "d"
-    with (
-        override_settings(RAFT_CONFIG={**NEWCOMER, "NODE_ID": "e"}),
-        closing(adopt(make_node(node.transport))),
-    ):
+    set_raft_config(NEWCOMER, NODE_ID="e")
+    with closing(adopt(make_node(node.transport))):
         assert not join_cluster()
     assert node.transport.calls == []
     assert "Set NODE_ID to d" in caplog.text
@@ -180,40 +177,44 @@ def test_newcomer_that_asks_all_night_says_why_once(node, caplog):
     assert [record.levelno for record in caplog.records] == [logging.WARNING] * 2
 
 
-def test_node_that_was_alone_takes_up_its_url_before_it_lets_a_newcomer_in(tmp_path):
+def test_node_that_was_alone_takes_up_its_url_before_it_lets_a_newcomer_in(
+    tmp_path, set_raft_config
+):
     """It was founded without one; a newcomer would get a leader that it cannot find."""
     alone = {"NODE_ID": "a", "SECRETS": SECRETS, "VERSION_FILE": tmp_path / "version"}
-    with override_settings(RAFT_CONFIG=alone):
-        founded = make_node(Peers())
-        founded.tick()
-        founded.clock.skipped += 10.0
-        eventually(lambda: founded.tick() and founded.state.is_leader)
-        with pytest.raises(MembershipError, match=r"has no URL.*RAFT_CONFIG\['URL'\]"):
-            add_joining_node(founded, "d", OWN_URL, "life of d")
-        founded.close()
-    with override_settings(RAFT_CONFIG={**alone, "URL": URLS["a"]}):
-        found = make_node(Peers())
-        add_joining_node(found, "d", OWN_URL, "life of d")
-        addresses = {member.node_id: member.address for member in found.state.configuration.members}
-        found.close()
+    set_raft_config(alone)
+    founded = make_node(Peers())
+    founded.tick()
+    founded.clock.skipped += 10.0
+    eventually(lambda: founded.tick() and founded.state.is_leader)
+    with pytest.raises(MembershipError, match=r"has no URL.*RAFT_CONFIG\['URL'\]"):
+        add_joining_node(founded, "d", OWN_URL, "life of d")
+    founded.close()
+    set_raft_config(alone, URL=URLS["a"])
+    found = make_node(Peers())
+    add_joining_node(found, "d", OWN_URL, "life of d")
+    addresses = {member.node_id: member.address for member in found.state.configuration.members}
+    found.close()
     assert addresses == {"a": URLS["a"], "d": OWN_URL}
 
 
 @pytest.mark.parametrize(
     "first", [{}, {"PEERS": {node_id: URLS[node_id] for node_id in "ab"}}], ids=str
 )
-def test_node_takes_nothing_in_from_the_cluster_that_other_peers_make(tmp_path, first):
+def test_node_takes_nothing_in_from_the_cluster_that_other_peers_make(
+    tmp_path, first, set_raft_config
+):
     """What both have committed at the same places differs, and would differ for ever."""
     config = {"NODE_ID": "a", "SECRETS": SECRETS, "VERSION_FILE": tmp_path / "version"}
-    with override_settings(RAFT_CONFIG={**config, **first}):
-        founded = make_node(Peers())
-        before = founded.state
-        founded.close()
-    with override_settings(RAFT_CONFIG={**config, "PEERS": URLS}):
-        node = make_node(Peers())
-        answer = node.receive(from_peer(node, append(2, Entry(1, 2), commit=1)))
-        after = node.state
-        node.close()
+    set_raft_config({**config, **first})
+    founded = make_node(Peers())
+    before = founded.state
+    founded.close()
+    set_raft_config(config, PEERS=URLS)
+    node = make_node(Peers())
+    answer = node.receive(from_peer(node, append(2, Entry(1, 2), commit=1)))
+    after = node.state
+    node.close()
     assert answer.message == Rejected(before.current_term, Rejection.OTHER_GENERATION)
     assert after == before
 
@@ -222,13 +223,12 @@ def test_node_takes_nothing_in_from_the_cluster_that_other_peers_make(tmp_path, 
 
 
 @pytest.fixture
-def leader(tmp_path):
-    config = {"NODE_ID": "a", "PEERS": URLS, "SECRETS": SECRETS, "VERSION_FILE": tmp_path / "v"}
-    with override_settings(RAFT_CONFIG=config):
-        made = make_node(Peers())
-        elect(made)
-        yield made
-        made.close()
+def leader(tmp_path, set_raft_config):
+    set_raft_config(NODE_ID="a", PEERS=URLS, SECRETS=SECRETS, VERSION_FILE=tmp_path / "v")
+    made = make_node(Peers())
+    elect(made)
+    yield made
+    made.close()
 
 
 def test_newcomer_becomes_a_member(leader):
@@ -296,7 +296,7 @@ def test_follower_leaves_it_to_the_leader_whether_a_node_is_a_member(leader):
     ],
 )
 def test_moved_follower_tells_its_url_only_to_a_leader_that_still_has_it(raft_settings, b, asked):
-    with override_settings(RAFT_CONFIG=raft_settings), closing(adopt(make_node(Peers()))) as node:
+    with closing(adopt(make_node(Peers()))) as node:
         node.receive(from_peer(node, append(1, Entry(1, 1), commit=1)))
         node.config = replace(node.config, url="http://a2.test/raft")
         node.transport.facts["b"], node.transport.down = b, {"c"}

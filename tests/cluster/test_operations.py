@@ -4,7 +4,6 @@ import time
 from unittest.mock import Mock
 
 import pytest
-from django.test import override_settings
 
 from raft_config.cluster import Operation, perform, plan, prepare_to_stop, resume
 from raft_config.core.events import Drain
@@ -206,16 +205,18 @@ def test_operator_who_gives_no_time_gets_one_attempt(node, peers):
         perform(Operation("remove", "c"), timeout_seconds=0)
 
 
-def test_newcomer_does_not_report_that_voters_of_no_cluster_are_missing(raft_settings, peers):
+def test_newcomer_does_not_report_that_voters_of_no_cluster_are_missing(
+    raft_settings, peers, set_raft_config
+):
     joining = {"NODE_ID": "d", "URL": "http://d.test/raft", "JOIN": "http://a.test/raft"}
     kept = {option: raft_settings[option] for option in ("SECRETS", "VERSION_FILE")}
-    with override_settings(RAFT_CONFIG={**joining, **kept}):
-        waiting = adopt(make_node(peers))
-        try:
-            with pytest.raises(NotLeaderError, match="No leader is known in term 0"):
-                plan(Operation("transfer", "b"), timeout_seconds=0.1)
-        finally:
-            waiting.close()
+    set_raft_config({**joining, **kept})
+    waiting = adopt(make_node(peers))
+    try:
+        with pytest.raises(NotLeaderError, match="No leader is known in term 0"):
+            plan(Operation("transfer", "b"), timeout_seconds=0.1)
+    finally:
+        waiting.close()
 
 
 def test_what_concerns_one_node_goes_to_that_node(leader, peers):

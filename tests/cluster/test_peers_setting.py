@@ -3,7 +3,6 @@
 from contextlib import suppress
 
 import pytest
-from django.test import override_settings
 
 from raft_config import config
 from raft_config.checks.database_online import check_peers_are_the_members
@@ -35,7 +34,7 @@ UNUSED = {"generation": "another", "members": ("b",), "values_hash": 0}
 
 
 @pytest.fixture
-def start(tmp_path):
+def start(tmp_path, set_raft_config):
     """Start node "a" again and again, with other settings over the same database."""
     running = []
 
@@ -43,19 +42,16 @@ def start(tmp_path):
         stop()
         given = {"NODE_ID": "a", "SECRETS": SECRETS, "VERSION_FILE": tmp_path / "version"}
         declared = {"SETTINGS": {"LIMIT": Setting(20)}}
-        override = override_settings(RAFT_CONFIG={**given, **declared, **settings})
-        override.enable()
+        set_raft_config(given | declared | settings)
         node = adopt(make_node(Peers()))
         node.transport.answers["join"] = lambda **_: {"index": 5}
         node.transport.found = {url: name for name, url in URLS.items()}
-        running.append((override, node))
+        running.append(node)
         return node
 
     def stop():
         while running:
-            override, node = running.pop()
-            node.close()
-            override.disable()
+            running.pop().close()
 
     yield start
     stop()

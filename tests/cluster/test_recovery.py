@@ -10,7 +10,6 @@ from io import StringIO
 
 import pytest
 from django.core.management import call_command
-from django.test import override_settings
 from django.utils import translation
 
 from raft_config import history
@@ -413,12 +412,14 @@ def test_node_outside_of_any_cluster_cannot_recover(written, peers):
     assert "is not a member of a cluster" in recover().error
 
 
-def test_single_site_is_restored_without_a_word_about_clusters(transactional_db, tmp_path, caplog):
+def test_single_site_is_restored_without_a_word_about_clusters(
+    transactional_db, tmp_path, caplog, set_raft_config
+):
     path = "site.backup"
-    with override_settings(RAFT_CONFIG={"VERSION_FILE": str(tmp_path / "version")}):
-        run(path, command="raft_backup")
-        asked = run(path, "--replace", command="raft_restore")
-        done = run(path, "--replace", "--confirm", "replace node", command="raft_restore")
+    set_raft_config(VERSION_FILE=str(tmp_path / "version"))
+    run(path, command="raft_backup")
+    asked = run(path, "--replace", command="raft_restore")
+    done = run(path, "--replace", "--confirm", "replace node", command="raft_restore")
     assert "The backup has 0 settings, and was taken at index 2" in asked.error
     assert done.out == "This site now has the settings of index 2.\n"
     assert caplog.messages == ["Restored from the backup of node node, index 2."]
@@ -447,11 +448,11 @@ def test_file_that_is_not_exactly_a_backup_is_refused(written, damage):
     ],
 )
 def test_backup_is_described_with_its_cluster_except_on_its_own_single_site(
-    written, raft_settings, keys, words
+    written, raft_settings, keys, words, update_raft_config
 ):
     backup = take_backup(written)
-    with override_settings(RAFT_CONFIG=raft_settings | keys):
-        text = describe_backup(backup, get_config())
+    update_raft_config(keys)
+    text = describe_backup(backup, get_config())
     assert [word for word in ("of cluster", "another cluster") if word in text] == words
 
 

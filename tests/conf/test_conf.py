@@ -146,12 +146,12 @@ def test_the_configuration_cannot_be_changed():
         assert isinstance(mapping, MappingProxyType)
 
 
-def test_what_the_project_changes_later_changes_nothing_here():
+def test_what_the_project_changes_later_changes_nothing_here(set_raft_config):
     given = copy.deepcopy(CLUSTER)
-    with override_settings(RAFT_CONFIG=given):
-        config = get_config()
-        given["PEERS"]["d"] = "http://10.0.0.4:8000"
-        assert "d" not in config.peers
+    set_raft_config(given)
+    config = get_config()
+    given["PEERS"]["d"] = "http://10.0.0.4:8000"
+    assert "d" not in config.peers
 
 
 def test_it_is_built_once_until_the_setting_changes(set_raft_config):
@@ -255,9 +255,11 @@ def test_a_duration_must_be_a_number_above_zero(key, value):
         ({"HEARTBEAT_INTERVAL_SECONDS": 1, "ELECTION_TIMEOUT_SECONDS": 5}, 5.0, 2.5),
     ],
 )
-def test_longer_heartbeat_interval_raises_the_timeouts_that_are_not_set(given, election, retry):
-    with override_settings(RAFT_CONFIG=given):
-        config = get_config()
+def test_longer_heartbeat_interval_raises_the_timeouts_that_are_not_set(
+    given, election, retry, set_raft_config
+):
+    set_raft_config(given)
+    config = get_config()
     timing = config.timing
     assert (timing.election_timeout_seconds, timing.append_retry_seconds) == (election, retry)
     assert config.rpc_timeout_seconds == election

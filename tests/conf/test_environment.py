@@ -5,7 +5,7 @@ import sys
 
 import pytest
 from asgiref.sync import async_to_sync
-from django.test import AsyncClient, Client, override_settings
+from django.test import AsyncClient, Client
 
 from raft_config import from_environment
 from raft_config.conf import get_config, problems
@@ -25,7 +25,7 @@ def test_site_without_the_variables_is_a_single_node(given):
     assert from_environment(given) == {}
 
 
-def test_variables_become_keys_that_fit_together():
+def test_variables_become_keys_that_fit_together(set_raft_config):
     more = {"RAFT_SECRET": f"{SECRET}, {OTHER}\n", "RAFT_KEY": OTHER, "RAFT_DRIVER": "web"}
     found = from_environment(CLUSTER | more)
     assert found == {
@@ -36,8 +36,8 @@ def test_variables_become_keys_that_fit_together():
         "DRIVER": "web",
         "SERVE_URL": True,
     }
-    with override_settings(RAFT_CONFIG=found):
-        assert get_config().url == PEERS["a"]
+    set_raft_config(found)
+    assert get_config().url == PEERS["a"]
 
 
 @pytest.mark.parametrize("text", ["a = {a}/ , b={b},", "a={a}\nb={b}\n", "a={a} b={b}"])
@@ -51,11 +51,11 @@ def test_node_is_found_by_the_name_of_its_host(host, monkeypatch):
     assert from_environment(CLUSTER | {"RAFT_NODE_ID": ""})["NODE_ID"] == "b"
 
 
-def test_node_that_joins_is_named_as_its_host(monkeypatch):
+def test_node_that_joins_is_named_as_its_host(monkeypatch, set_raft_config):
     monkeypatch.setattr("socket.gethostname", lambda: "web-4")
     given = {"RAFT_JOIN": PEERS["a"], "RAFT_URL": PEERS["b"], "RAFT_SECRET": SECRET}
-    with override_settings(RAFT_CONFIG=from_environment(given)):
-        assert (get_config().node_id, get_config().join) == ("web-4", PEERS["a"])
+    set_raft_config(from_environment(given))
+    assert (get_config().node_id, get_config().join) == ("web-4", PEERS["a"])
 
 
 @pytest.mark.parametrize(
@@ -87,9 +87,9 @@ def test_mistake_is_refused_by_the_name_of_its_variable(changed, expected, monke
     assert SECRET[:20] not in str(raised.value)
 
 
-def test_web_driver_needs_the_thread_that_drives():
-    with override_settings(RAFT_CONFIG={"DRIVER": "web", "STANDBY_DRIVER": False}):
-        assert [problem.setting for problem in problems()] == ['RAFT_CONFIG["DRIVER"]']
+def test_web_driver_needs_the_thread_that_drives(set_raft_config):
+    set_raft_config(DRIVER="web", STANDBY_DRIVER=False)
+    assert [problem.setting for problem in problems()] == ['RAFT_CONFIG["DRIVER"]']
 
 
 @pytest.mark.slow

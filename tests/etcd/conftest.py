@@ -3,7 +3,6 @@
 import itertools
 
 import pytest
-from django.test import override_settings
 
 from raft_config.node.node import get_node
 from raft_config.schema import Setting
@@ -38,8 +37,8 @@ def settings_for(etcd, folder, **more):
 
 
 @pytest.fixture
-def etcd_node(transactional_db, shared_etcd, tmp_path):
-    with override_settings(RAFT_CONFIG=settings_for(shared_etcd, tmp_path)):
-        found = get_node()
-        yield found
-        found.close()
+def etcd_node(transactional_db, shared_etcd, tmp_path, set_raft_config):
+    set_raft_config(settings_for(shared_etcd, tmp_path))
+    found = get_node()
+    yield found
+    found.close()

@@ -20,7 +20,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
-from django.test import Client, override_settings
+from django.test import Client
 
 from benchmarks.nodes import free_ports
 from raft_config import config, history
@@ -51,13 +51,13 @@ pytestmark = needs_etcd
 
 
 @pytest.fixture
-def mortal(transactional_db, own_etcd, tmp_path):
+def mortal(transactional_db, own_etcd, tmp_path, set_raft_config):
     """A node whose etcd may be killed."""
     more = {"WRITE_TIMEOUT_SECONDS": 1.0}
-    with override_settings(RAFT_CONFIG=settings_for(own_etcd, tmp_path, **more)):
-        found = get_node()
-        yield found
-        found.close()
+    set_raft_config(settings_for(own_etcd, tmp_path, **more))
+    found = get_node()
+    yield found
+    found.close()
 
 
 def test_wait_fetches_the_values_without_becoming_a_driver(mortal, monkeypatch):
@@ -255,14 +255,14 @@ def proxy(shared_etcd):
 
 
 @pytest.fixture
-def behind_proxy(transactional_db, proxy, tmp_path):
+def behind_proxy(transactional_db, proxy, tmp_path, set_raft_config):
     more = {"WRITE_TIMEOUT_SECONDS": 2.0}
-    with override_settings(RAFT_CONFIG=settings_for(proxy, tmp_path, **more)):
-        found = get_node()
-        config.set("LIMIT", 10)
-        yield found
-        found.etcd.client.close()
-        found.close()
+    set_raft_config(settings_for(proxy, tmp_path, **more))
+    found = get_node()
+    config.set("LIMIT", 10)
+    yield found
+    found.etcd.client.close()
+    found.close()
 
 
 def test_change_whose_answer_is_lost_is_made_once(behind_proxy, proxy):
@@ -275,16 +275,16 @@ def test_change_whose_answer_is_lost_is_made_once(behind_proxy, proxy):
 
 
 def test_change_that_a_silent_endpoint_has_stored_is_found_by_way_of_the_next(
-    transactional_db, proxy, shared_etcd, tmp_path
+    transactional_db, proxy, shared_etcd, tmp_path, set_raft_config
 ):
     given = settings_for(proxy, tmp_path, WRITE_TIMEOUT_SECONDS=0.5)
     given["ETCD"]["ENDPOINTS"].append(shared_etcd.url)
-    with override_settings(RAFT_CONFIG=given):
-        config.set("LIMIT", 10)
-        proxy.losses, proxy.silence_seconds = 1, 1.0
-        assert config.set("LIMIT", 20) == 3  # it was told that nothing was changed
-        assert config.LIMIT == 20
-        get_node().close()
+    set_raft_config(given)
+    config.set("LIMIT", 10)
+    proxy.losses, proxy.silence_seconds = 1, 1.0
+    assert config.set("LIMIT", 20) == 3  # it was told that nothing was changed
+    assert config.LIMIT == 20
+    get_node().close()
 
 
 def test_change_whose_answers_are_all_lost_is_unknown_and_a_retry_tells(behind_proxy, proxy):
@@ -314,19 +314,19 @@ def three_members(tmp_path):
 
 
 def test_new_process_does_not_wait_for_a_member_that_hangs(
-    transactional_db, three_members, tmp_path
+    transactional_db, three_members, tmp_path, set_raft_config
 ):
     hung, *others = three_members
     hung.process.send_signal(signal.SIGSTOP)
     eventually(lambda: all(_has_other_leader(member, others) for member in others))
     given = settings_for(hung, tmp_path, WRITE_TIMEOUT_SECONDS=120)
     given["ETCD"]["ENDPOINTS"] += [member.url for member in others]
-    with override_settings(RAFT_CONFIG=given):
-        began = time.monotonic()
-        config.set("LIMIT", 20)
-        assert time.monotonic() - began < given["WRITE_TIMEOUT_SECONDS"] / 2
-        assert config.LIMIT == 20
-        get_node().close()
+    set_raft_config(given)
+    began = time.monotonic()
+    config.set("LIMIT", 20)
+    assert time.monotonic() - began < given["WRITE_TIMEOUT_SECONDS"] / 2
+    assert config.LIMIT == 20
+    get_node().close()
 
 
 def _has_other_leader(member, others):

@@ -9,7 +9,6 @@ import pytest
 from django.contrib.auth.models import Group
 from django.core.files.base import ContentFile
 from django.core.management import CommandError, call_command
-from django.test import override_settings
 from django.utils import timezone
 
 from raft_config import Conditional, config, history, replicate
@@ -33,20 +32,15 @@ pytestmark = needs_etcd
 
 
 @pytest.fixture
-def use(transactional_db, shared_etcd, tmp_path):
+def use(transactional_db, shared_etcd, tmp_path, set_raft_config):
     """Restart this node with an engine, or with other settings beside it."""
     given = settings_for(shared_etcd, tmp_path, WRITE_TIMEOUT_SECONDS=2.0)
-    used = []
 
     def use(engine, **more):
-        for connection in used:
-            connection.disable()
-        used[:] = [override_settings(RAFT_CONFIG={**given, "ENGINE": engine, **more})]
-        used[0].enable()
+        set_raft_config(given, ENGINE=engine, **more)
 
     yield use
     get_node().close()
-    used[0].disable()
 
 
 def move(*options):
@@ -242,10 +236,10 @@ def test_without_etcd_nothing_is_sealed(use):
     config.set("LIMIT", 31)
 
 
-def test_where_etcd_is_has_to_be_written_first(use):
+def test_where_etcd_is_has_to_be_written_first(use, set_raft_config):
     use("raft", ETCD={"ENDPOINTS": ["http://127.0.0.1:1"]})
-    with override_settings(RAFT_CONFIG={"SETTINGS": {}}):
-        assert 'RAFT_CONFIG["ETCD"]' in refusal_of("--to", "etcd", "--yes")[0]
+    set_raft_config(SETTINGS={})
+    assert 'RAFT_CONFIG["ETCD"]' in refusal_of("--to", "etcd", "--yes")[0]
 
 
 def test_log_in_etcd_does_not_end_before_what_came_last(use):

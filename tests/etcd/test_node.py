@@ -5,7 +5,6 @@ import time
 from datetime import timedelta
 
 import pytest
-from django.test import override_settings
 from django.utils import timezone
 
 from raft_config import config, history, models
@@ -130,13 +129,15 @@ def test_linearizable_read_sees_an_acknowledged_write_of_another_node(etcd_node,
     assert config.read("LIMIT", consistency="linearizable") == 5
 
 
-def test_change_that_is_too_large_for_etcd_is_refused(shared_etcd, tmp_path, transactional_db):
+def test_change_that_is_too_large_for_etcd_is_refused(
+    shared_etcd, tmp_path, transactional_db, set_raft_config
+):
     more = {"MAX_COMMAND_BYTES": 4_000_000, "MAX_BATCH_BYTES": 4_000_000}
-    with override_settings(RAFT_CONFIG=settings_for(shared_etcd, tmp_path, **more)):
-        with pytest.raises(InvalidCommandError, match="larger than etcd accepts"):
-            config.set("NAME", "x" * 2_000_000)
-        assert config.NAME == ""
-        get_node().close()
+    set_raft_config(settings_for(shared_etcd, tmp_path, **more))
+    with pytest.raises(InvalidCommandError, match="larger than etcd accepts"):
+        config.set("NAME", "x" * 2_000_000)
+    assert config.NAME == ""
+    get_node().close()
 
 
 # -- what was missed
@@ -171,15 +172,15 @@ def test_nothing_is_missed_when_etcd_compacts_its_revisions(etcd_node, other, sh
 
 
 @pytest.fixture
-def short_log(transactional_db, shared_etcd, tmp_path, monkeypatch):
+def short_log(transactional_db, shared_etcd, tmp_path, monkeypatch, set_raft_config):
     monkeypatch.setattr("raft_config.storage.spool.PIECE_BYTES", 700)
     more = {"SNAPSHOT_ENTRIES": 10, "TRAILING_ENTRIES": 3}
-    with override_settings(RAFT_CONFIG=settings_for(shared_etcd, tmp_path, **more)):
-        node = get_node()
-        node.pull()
-        node.roster.announce()
-        yield node
-        node.close()
+    set_raft_config(settings_for(shared_etcd, tmp_path, **more))
+    node = get_node()
+    node.pull()
+    node.roster.announce()
+    yield node
+    node.close()
 
 
 def forget_everything():
@@ -315,15 +316,17 @@ def test_linearizable_read_is_none_of_a_log_that_this_node_does_not_follow(etcd_
         config.read("LIMIT", consistency="linearizable")
 
 
-def test_database_of_a_raft_cluster_is_not_mixed_with_etcd(transactional_db, shared_etcd, tmp_path):
+def test_database_of_a_raft_cluster_is_not_mixed_with_etcd(
+    transactional_db, shared_etcd, tmp_path, set_raft_config
+):
     given = settings_for(shared_etcd, tmp_path)
-    with override_settings(RAFT_CONFIG={**given, "ENGINE": "raft"}):
-        config.set("LIMIT", 20)
-    with override_settings(RAFT_CONFIG=given):
-        with pytest.raises(PeerRejectedError, match="raft_config move --to etcd"):
-            config.set("LIMIT", 30)
-        assert config.LIMIT == 20
-        get_node().close()
+    set_raft_config(given, ENGINE="raft")
+    config.set("LIMIT", 20)
+    set_raft_config(given)
+    with pytest.raises(PeerRejectedError, match="raft_config move --to etcd"):
+        config.set("LIMIT", 30)
+    assert config.LIMIT == 20
+    get_node().close()
 
 
 # -- what only one node does

@@ -4,7 +4,6 @@ import io
 
 import pytest
 from django.core.management import CommandError, call_command
-from django.test import override_settings
 
 from raft_config import config, health
 from raft_config.cluster.report import overview
@@ -64,14 +63,14 @@ def test_doctor_tells_of_each_endpoint_and_the_lag(etcd_node):
 
 
 def test_url_that_is_left_from_the_built_in_raft_does_not_matter(
-    transactional_db, shared_etcd, tmp_path
+    transactional_db, shared_etcd, tmp_path, set_raft_config
 ):
     url = "http://127.0.0.1:1/raft"
-    with override_settings(RAFT_CONFIG=settings_for(shared_etcd, tmp_path, URL=url)):
-        get_node().run_for(0.1)
-        config.set("LIMIT", 20)
-        assert "Everything is in order." in output_of("raft_doctor")
-        get_node().close()
+    set_raft_config(settings_for(shared_etcd, tmp_path, URL=url))
+    get_node().run_for(0.1)
+    config.set("LIMIT", 20)
+    assert "Everything is in order." in output_of("raft_doctor")
+    get_node().close()
 
 
 def test_node_is_verified_without_asking_etcd_what_it_cannot_tell(etcd_node):

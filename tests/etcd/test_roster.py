@@ -8,7 +8,6 @@ from datetime import timedelta
 from types import SimpleNamespace
 
 import pytest
-from django.test import override_settings
 from django.utils import timezone
 
 from raft_config import Setting, config, replicate, rollouts
@@ -34,15 +33,15 @@ OLD = Announcement("0.1", 1)
 
 
 @pytest.fixture
-def node(transactional_db, shared_etcd, tmp_path, monkeypatch):
+def node(transactional_db, shared_etcd, tmp_path, monkeypatch, set_raft_config):
     for name in ("RENEWED_SECONDS", "FRESH_SECONDS", "TAKEOVER_SECONDS"):
         monkeypatch.setattr(roster, name, 0.0)
     more = {"STATE_MACHINES": {"journal": PATH}, "WRITE_TIMEOUT_SECONDS": 1.0}
-    with override_settings(RAFT_CONFIG=settings_for(shared_etcd, tmp_path, **more)):
-        found = get_node()
-        found.pull()
-        yield found
-        found.close()
+    set_raft_config(settings_for(shared_etcd, tmp_path, **more))
+    found = get_node()
+    found.pull()
+    yield found
+    found.close()
 
 
 def driver(node, node_id, announcement=CURRENT):
@@ -211,17 +210,16 @@ def test_command_has_the_same_limit_as_with_raft(node):
         write("x" * node.config.timing.max_command_bytes)
 
 
-def test_secret_is_not_stored_under_a_key_that_a_running_node_lacks(node, settings):
-    more = {"SETTINGS": {"KEY": Setting("", secret=True)}, "ENCRYPTION_KEYS": ["k" * 50]}
-    with override_settings(RAFT_CONFIG=settings.RAFT_CONFIG | more):
-        get_node().roster.announce()
-        driver(node, "b", replace(CURRENT, encryption_keys=("another",)))
-        earlier_driver(node, "c")  # nothing is known of its keys
-        with pytest.raises(InvalidCommandError, match=r"these nodes lack: b\."):
-            config.KEY = "sk_1"
-        found = {(finding.code, finding.subject) for finding in examine_cluster(get_node())}
-        assert {finding for finding in found if "keys" in finding[0]} == {("other-keys", "node b")}
-        driver(node, "b", get_node().roster.read().nodes["a"])
+def test_secret_is_not_stored_under_a_key_that_a_running_node_lacks(node, update_raft_config):
+    update_raft_config(SETTINGS={"KEY": Setting("", secret=True)}, ENCRYPTION_KEYS=["k" * 50])
+    get_node().roster.announce()
+    driver(node, "b", replace(CURRENT, encryption_keys=("another",)))
+    earlier_driver(node, "c")  # nothing is known of its keys
+    with pytest.raises(InvalidCommandError, match=r"these nodes lack: b\."):
         config.KEY = "sk_1"
-        assert config.KEY == "sk_1"
-        get_node().close()
+    found = {(finding.code, finding.subject) for finding in examine_cluster(get_node())}
+    assert {finding for finding in found if "keys" in finding[0]} == {("other-keys", "node b")}
+    driver(node, "b", get_node().roster.read().nodes["a"])
+    config.KEY = "sk_1"
+    assert config.KEY == "sk_1"
+    get_node().close()

@@ -50,8 +50,7 @@ def test_default_is_read_while_nothing_is_set(node):
 def test_source_is_the_default_if_the_stored_value_cannot_be_read(node, update_raft_config):
     store(SITE_NAME="Corner shop")
     assert config.source("SITE_NAME") == "cluster"
-    other_type = {"SETTINGS": {"SITE_NAME": Setting(5)}}
-    update_raft_config(other_type)
+    update_raft_config(SETTINGS={"SITE_NAME": Setting(5)})
     assert (config.SITE_NAME, config.source("SITE_NAME")) == (5, "default")
 
 

@@ -8,7 +8,6 @@ from pathlib import Path
 
 import pytest
 from django.contrib.auth.models import User
-from django.test import override_settings
 from django.utils import timezone
 
 import raft_config
@@ -199,17 +198,17 @@ def test_state_takes_only_its_own_plans_and_requests_from_the_whole_schedule():
     assert (state.planned, state.requests) == ((), ())
 
 
-def test_temporary_value_returns_to_the_one_under_a_former_name():
+def test_temporary_value_returns_to_the_one_under_a_former_name(set_raft_config):
     stored = {
         "FEE": Value('{"type":"int","value":0}', 9),
         "OLD": Value('{"type":"int","value":7}', 3),
     }
     end = read_scheduled(Scheduled(9, 100.0, {"FEE": None}, Note(0), end_of=9))
-    with override_settings(RAFT_CONFIG={"SETTINGS": {"FEE": Setting(5, renamed_from="OLD")}}):
-        assert setting_state_of("FEE", stored, [end]).end.returns.value == 7
-        # An end of the hidden value is not that of the value in force.
-        hidden = read_scheduled(Scheduled(3, 100.0, {"OLD": None}, Note(0), end_of=3))
-        assert setting_state_of("FEE", stored, [hidden]).end is None
+    set_raft_config(SETTINGS={"FEE": Setting(5, renamed_from="OLD")})
+    assert setting_state_of("FEE", stored, [end]).end.returns.value == 7
+    # An end of the hidden value is not that of the value in force.
+    hidden = read_scheduled(Scheduled(3, 100.0, {"OLD": None}, Note(0), end_of=3))
+    assert setting_state_of("FEE", stored, [hidden]).end is None
 
 
 def test_end_of_another_setting_of_the_same_change_leaves_this_one_permanent():

@@ -35,8 +35,7 @@ def _quick_checks(monkeypatch):
 
 @pytest.fixture
 def _flag(raft_settings, update_raft_config):
-    changed = {"SETTINGS": {"FLAG": Setting(True)}}
-    update_raft_config(changed)
+    update_raft_config(SETTINGS={"FLAG": Setting(True)})
 
 
 @pytest.fixture

@@ -115,8 +115,7 @@ def test_each_request_of_a_peer_is_refused_while_its_query_still_hangs(node, han
 
 
 def test_worker_waits_as_long_as_the_sender_does(update_raft_config):
-    timeouts = {"RPC_TIMEOUT_SECONDS": 1, "WRITE_TIMEOUT_SECONDS": 5}
-    update_raft_config(timeouts)
+    update_raft_config(RPC_TIMEOUT_SECONDS=1, WRITE_TIMEOUT_SECONDS=5)
     assert {route.name: views._time_limit_of(route.name) for route in rpc_patterns} == {
         **dict.fromkeys(["raft", "fetch", "ping", "describe"], 1),
         **dict.fromkeys(["propose", "read_index", "join", "probe", "declarations"], 6),

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 from django.db import DatabaseError, InterfaceError, OperationalError, connection
-from django.test import Client, override_settings
+from django.test import Client
 from django.urls import path
 from health_check.views import HealthCheckView
 
@@ -122,9 +122,9 @@ def test_health_needs_no_database_with_atomic_requests(node, monkeypatch):
         assert ready() == (503, ["database"])  # an answer of its own, and no error 500
 
 
-def test_cluster_of_one_is_ready_before_its_first_use(tmp_path):
-    with override_settings(RAFT_CONFIG={"VERSION_FILE": tmp_path / "v"}):
-        assert ready() == (200, [])
+def test_cluster_of_one_is_ready_before_its_first_use(tmp_path, set_raft_config):
+    set_raft_config(VERSION_FILE=tmp_path / "v")
+    assert ready() == (200, [])
 
 
 def test_checks_are_cheap_and_neither_write_nor_call_a_peer(node):

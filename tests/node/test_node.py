@@ -11,7 +11,6 @@ from unittest.mock import patch
 import pytest
 from django.db import OperationalError, connection, connections
 from django.db.backends.signals import connection_created
-from django.test import override_settings
 
 from raft_config import signals
 from raft_config.conf import get_config
@@ -79,9 +78,8 @@ CLUSTER = {"NODE_ID": "a", "PEERS": URLS, "SECRETS": SECRETS, "APPEND_RETRY_SECO
 
 
 @pytest.fixture(autouse=True)
-def raft_settings(tmp_path):
-    with override_settings(RAFT_CONFIG={**CLUSTER, "VERSION_FILE": tmp_path / "version"}):
-        yield
+def raft_settings(tmp_path, set_raft_config):
+    set_raft_config(CLUSTER, VERSION_FILE=tmp_path / "version")
 
 
 @pytest.fixture
@@ -424,27 +422,27 @@ def test_proposal_that_another_leader_replaced_is_lost_for_certain(leader, peers
     assert (found.index, found.term) == (last + 1, term)
 
 
-def test_wait_ends_with_an_unknown_outcome_once_the_entry_is_compacted(leader):
+def test_wait_ends_with_an_unknown_outcome_once_the_entry_is_compacted(leader, set_raft_config):
     for number in range(2):
         leader.propose([put("X", str(number))], timeout_seconds=20)
-    with override_settings(RAFT_CONFIG={**CLUSTER, "TRAILING_ENTRIES": 0}):
-        short = make_node(Peers(), leader.clock)
-        try:
-            short.process(TakeSnapshot())
-            with pytest.raises(OutcomeUnknownError):
-                short._wait_for_entry(1, 7, timeout_seconds=20)  # of a term that another one led
-        finally:
-            short.close()
+    set_raft_config(CLUSTER, TRAILING_ENTRIES=0)
+    short = make_node(Peers(), leader.clock)
+    try:
+        short.process(TakeSnapshot())
+        with pytest.raises(OutcomeUnknownError):
+            short._wait_for_entry(1, 7, timeout_seconds=20)  # of a term that another one led
+    finally:
+        short.close()
 
 
-def test_leader_knows_without_its_log_that_it_has_applied_what_it_accepted(leader):
-    with override_settings(RAFT_CONFIG={**CLUSTER, "TRAILING_ENTRIES": 0}):
-        short = make_node(Peers(), leader.clock)
-        try:
-            short.process(TakeSnapshot())
-            short._wait_for_entry(1, 1, timeout_seconds=0)
-        finally:
-            short.close()
+def test_leader_knows_without_its_log_that_it_has_applied_what_it_accepted(leader, set_raft_config):
+    set_raft_config(CLUSTER, TRAILING_ENTRIES=0)
+    short = make_node(Peers(), leader.clock)
+    try:
+        short.process(TakeSnapshot())
+        short._wait_for_entry(1, 1, timeout_seconds=0)
+    finally:
+        short.close()
 
 
 class Turn:
@@ -557,11 +555,11 @@ def test_refusal_becomes_the_error_that_says_what_to_do(node, refusal, error):
 
 
 @pytest.fixture
-def alone(tmp_path):
-    with override_settings(RAFT_CONFIG={"NODE_ID": "a", "VERSION_FILE": tmp_path / "alone"}):
-        node = make_node(Peers())
-        yield node
-        node.close()
+def alone(tmp_path, set_raft_config):
+    set_raft_config(NODE_ID="a", VERSION_FILE=tmp_path / "alone")
+    node = make_node(Peers())
+    yield node
+    node.close()
 
 
 def test_node_alone_answers_a_linearizable_read_on_first_use(alone):
@@ -1010,9 +1008,9 @@ def test_news_reach_the_listeners(effect, signal, facts):
     assert heard == [facts]
 
 
-def test_single_site_logs_no_election(transactional_db, tmp_path, caplog):
-    single = override_settings(RAFT_CONFIG={"VERSION_FILE": str(tmp_path / "version")})
-    with single, caplog.at_level(logging.INFO, "raft_config"):
+def test_single_site_logs_no_election(transactional_db, tmp_path, caplog, set_raft_config):
+    set_raft_config(VERSION_FILE=str(tmp_path / "version"))
+    with caplog.at_level(logging.INFO, "raft_config"):
         assert get_node().lead_if_alone().is_leader
     assert caplog.messages == []
 
@@ -1091,11 +1089,11 @@ def test_role_in_between_is_no_news_for_an_operator(caplog):
 # -- the one of this process
 
 
-def test_process_has_one_node_until_its_settings_change(tmp_path):
+def test_process_has_one_node_until_its_settings_change(tmp_path, set_raft_config):
     first = get_node()
     assert get_node() is first
-    with override_settings(RAFT_CONFIG={**CLUSTER, "VERSION_FILE": tmp_path / "other"}):
-        assert get_node() is not first
+    set_raft_config(CLUSTER, VERSION_FILE=tmp_path / "other")
+    assert get_node() is not first
 
 
 def test_clock_that_is_put_back_makes_no_write_wait_for_an_hour(leader, peers):

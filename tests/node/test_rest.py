@@ -3,7 +3,6 @@
 from datetime import timezone
 
 import pytest
-from django.test import override_settings
 
 from raft_config import config, health, status
 from raft_config._time import datetime_at
@@ -33,18 +32,18 @@ INTERVAL = 8.0
 
 
 @pytest.fixture
-def node(tmp_path):
+def node(tmp_path, set_raft_config):
     cluster = {
         "NODE_ID": "a",
         "PEERS": URLS,
         "SECRETS": SECRETS,
         "SETTINGS": {"BANNER": Setting("")},
     }
-    with override_settings(RAFT_CONFIG={**cluster, "VERSION_FILE": tmp_path / "version"}):
-        made = adopt(make_node(Peers()))
-        elect(made)
-        yield made
-        made.close()
+    set_raft_config(cluster, VERSION_FILE=tmp_path / "version")
+    made = adopt(make_node(Peers()))
+    elect(made)
+    yield made
+    made.close()
 
 
 def let_leader_rest(node):

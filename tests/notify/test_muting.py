@@ -191,8 +191,7 @@ def test_database_of_an_earlier_release_learns_its_place_with_the_first_target(h
 def test_container_with_another_name_and_folder_goes_on_sending(hook, update_raft_config, tmp_path):
     config.set("LIMIT", 1)
     (tmp_path / "new").mkdir()
-    deployed = {"NODE_ID": "web-7f9c", "VERSION_FILE": str(tmp_path / "new" / "version")}
-    update_raft_config(deployed)
+    update_raft_config(NODE_ID="web-7f9c", VERSION_FILE=str(tmp_path / "new" / "version"))
     config.set("LIMIT", 2)
     poll()
     assert hook.values == [1, 2]

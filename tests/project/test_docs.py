@@ -185,40 +185,40 @@ def test_there_are_snippets_to_run(page: str) -> None:
 
 @pytest.mark.django_db(transaction=True)
 def test_receiver_and_task_of_the_pages_are_called(
-    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+    tmp_path: Path, capsys: pytest.CaptureFixture[str], set_raft_config
 ) -> None:
     names: dict[str, Any] = {"__name__": "page"}
-    given = {"SETTINGS": {"MAX_ITEMS": Setting(20)}, "VERSION_FILE": str(tmp_path / "version")}
-    with override_settings(RAFT_CONFIG=given):
-        for where, code in snippets("docs/signals.md"):
-            run(where, code, names)
-        try:
-            config.set("MAX_ITEMS", 30, user="eve")
-        finally:
-            names["config_changed"].disconnect(names["report"])
-        for where, code in snippets("docs/cluster.md") + snippets("docs/leader-tasks.md"):
-            run(where, code, names)
-        names["nightly"]()
+    set_raft_config(SETTINGS={"MAX_ITEMS": Setting(20)}, VERSION_FILE=str(tmp_path / "version"))
+    for where, code in snippets("docs/signals.md"):
+        run(where, code, names)
+    try:
+        config.set("MAX_ITEMS", 30, user="eve")
+    finally:
+        names["config_changed"].disconnect(names["report"])
+    for where, code in snippets("docs/cluster.md") + snippets("docs/leader-tasks.md"):
+        run(where, code, names)
+    names["nightly"]()
     assert capsys.readouterr().out.startswith("eve changed MAX_ITEMS\nOnly one node")
 
 
-def test_template_of_the_page_shows_the_setting_twice() -> None:
+def test_template_of_the_page_shows_the_setting_twice(set_raft_config) -> None:
     (text,) = [text for _, language, text in blocks("docs/using.md") if language == "html+django"]
     context = context_processors.settings(RequestFactory().get("/"))
-    with override_settings(RAFT_CONFIG={"SETTINGS": {"SITE_NAME": Setting("Corner shop")}}):
-        assert Template(text).render(Context(context)).count("Corner shop") == 2
+    set_raft_config(SETTINGS={"SITE_NAME": Setting("Corner shop")})
+    assert Template(text).render(Context(context)).count("Corner shop") == 2
 
 
 @pytest.mark.slow
 @pytest.mark.django_db(transaction=True)
-def test_template_of_the_page_shows_the_logo_once_there_is_one(tmp_path: Path) -> None:
+def test_template_of_the_page_shows_the_logo_once_there_is_one(
+    tmp_path: Path, set_raft_config
+) -> None:
     (text,) = [text for _, language, text in blocks("docs/files.md") if language == "html+django"]
     declared = {"LOGO": Setting(None, type="image")}
-    given = {"SETTINGS": declared, "VERSION_FILE": str(tmp_path / "version")}
-    with override_settings(RAFT_CONFIG=given):
-        assert Template(text).render(Context()).strip() == ""
-        config.set("LOGO", ROOT / "docs/images/conflict.png")
-        assert Template(text).render(Context()).strip() == f'<img src="{config.LOGO.url}" alt="">'
+    set_raft_config(SETTINGS=declared, VERSION_FILE=str(tmp_path / "version"))
+    assert Template(text).render(Context()).strip() == ""
+    config.set("LOGO", ROOT / "docs/images/conflict.png")
+    assert Template(text).render(Context()).strip() == f'<img src="{config.LOGO.url}" alt="">'
 
 
 @pytest.mark.usefixtures("node")
@@ -260,13 +260,15 @@ def test_fast_profile_of_the_page_is_the_one_that_was_measured() -> None:
 
 
 @pytest.mark.django_db(transaction=True)
-def test_page_about_state_machines_runs_and_shows_the_code_of_the_demo(monkeypatch) -> None:
+def test_page_about_state_machines_runs_and_shows_the_code_of_the_demo(
+    monkeypatch, set_raft_config
+) -> None:
     """`tests/e2e/test_scenarios.py` runs that of the demo on five nodes."""
     total, commands, *of_demo = snippets("docs/state-machines.md")
     monkeypatch.setitem(sys.modules, "page", page := ModuleType("page"))
-    with override_settings(RAFT_CONFIG={"STATE_MACHINES": {"total": "page.Total"}}):
-        run(*total, vars(page))
-        run(*commands, vars(page))
+    set_raft_config(STATE_MACHINES={"total": "page.Total"})
+    run(*total, vars(page))
+    run(*commands, vars(page))
     code = "".join(path.read_text() for path in (ROOT / "demo_site").glob("*.py"))
     assert [text in code for _, text in of_demo] == [True, True]
 

@@ -13,7 +13,6 @@ from pathlib import Path
 
 import pytest
 from django import forms
-from django.test import override_settings
 
 from raft_config.schema import Setting, stubs
 
@@ -165,12 +164,12 @@ config.SITE_NAME = 5
 
 
 @pytest.fixture
-def project(tmp_path):
+def project(tmp_path, set_raft_config):
     (tmp_path / "shop.py").write_text(PROJECT + WRONG)
     (tmp_path / "reading.py").write_text(READING + WRONG_READING)
     (tmp_path / "live_settings.py").write_text("from raft_config import config\n")
-    with override_settings(RAFT_CONFIG={"SETTINGS": DECLARED}):
-        (tmp_path / "live_settings.pyi").write_text(stubs())
+    set_raft_config(SETTINGS=DECLARED)
+    (tmp_path / "live_settings.pyi").write_text(stubs())
     return tmp_path / "shop.py"
 
 
@@ -253,6 +252,6 @@ def test_pyright_knows_the_type_of_each_value(project, tmp_path):
     assert found == WRONG_LINES, errors
 
 
-def test_a_stub_without_settings_is_python_too():
-    with override_settings(RAFT_CONFIG={}):
-        ast.parse(stubs())
+def test_a_stub_without_settings_is_python_too(set_raft_config):
+    set_raft_config()
+    ast.parse(stubs())

@@ -14,7 +14,6 @@ from typing import Any, NamedTuple
 import pytest
 from django import forms
 from django.core.exceptions import ValidationError
-from django.test import override_settings
 from django.utils import timezone
 from django.utils.translation import gettext_lazy
 
@@ -282,9 +281,9 @@ PROJECTS = {
 
 
 @pytest.fixture(params=PROJECTS)
-def project(request):
-    with override_settings(RAFT_CONFIG=PROJECTS[request.param]):
-        yield PROJECTS[request.param]
+def project(request, set_raft_config):
+    set_raft_config(PROJECTS[request.param])
+    return PROJECTS[request.param]
 
 
 def test_declarations_load_unchanged(project):
@@ -303,19 +302,18 @@ def test_form_that_is_sent_untouched_changes_nothing(project):
     assert form_class(sent, initial=defaults).changed_data == []
 
 
-def test_default_is_taken_even_if_its_form_field_would_refuse_it():
+def test_default_is_taken_even_if_its_form_field_would_refuse_it(set_raft_config):
     """Constance asks the field about new values only, and some projects rely on it."""
-    declarations = {
-        "SETTINGS": {"MODEL": ("None", "", "model"), "LIMIT": (0, "", "limit")},
-        "FIELDS": {
+    set_raft_config(
+        SETTINGS={"MODEL": ("None", "", "model"), "LIMIT": (0, "", "limit")},
+        FIELDS={
             "model": [CHOICE, {"choices": (("none", "None"), ("small", "Small"))}],
             "limit": ["django.forms.IntegerField", {"min_value": 1}],
         },
-    }
-    with override_settings(RAFT_CONFIG=declarations):
-        assert [setting.default for setting in declared().values()] == ["None", 0]
-        with pytest.raises(ValidationError):
-            declared()["MODEL"].clean("None")
+    )
+    assert [setting.default for setting in declared().values()] == ["None", 0]
+    with pytest.raises(ValidationError):
+        declared()["MODEL"].clean("None")
 
 
 @pytest.mark.usefixtures("project")
@@ -357,7 +355,7 @@ def test_written_value_is_parsed_as_the_same_value():
         ),
     ],
 )
-def test_one_wrong_declaration_gets_one_message(declarations, problem):
-    with override_settings(RAFT_CONFIG=declarations):
-        (found,) = problems()
-        assert problem in str(found)
+def test_one_wrong_declaration_gets_one_message(declarations, problem, set_raft_config):
+    set_raft_config(declarations)
+    (found,) = problems()
+    assert problem in str(found)

@@ -149,27 +149,29 @@ def test_in_a_sentence_only_text_is_quoted_and_conditions_say_who_gets_what(defa
     assert brief(Setting(default), value) == shown
 
 
-def test_a_setting_is_called_by_its_label_and_by_its_name_too_if_that_is_not_enough():
+def test_a_setting_is_called_by_its_label_and_by_its_name_too_if_that_is_not_enough(
+    set_raft_config,
+):
     declared = {
         "CART_HOLD": Setting(1, label="Cart reservation", renamed_from="HOLD"),
         "A": Setting(1, label="Enabled"),
         "B": Setting(1, label="Enabled"),
         "PLAIN": Setting(1),
     }
-    with override_settings(RAFT_CONFIG={"SETTINGS": declared}):
-        assert labels_of(["HOLD", "A", "PLAIN", "GONE"]) == (
-            "Cart reservation, Enabled (A), PLAIN, GONE"
-        )
-        assert labels_of(declared, 1) == "Cart reservation, …"
+    set_raft_config(SETTINGS=declared)
+    assert labels_of(["HOLD", "A", "PLAIN", "GONE"]) == (
+        "Cart reservation, Enabled (A), PLAIN, GONE"
+    )
+    assert labels_of(declared, 1) == "Cart reservation, …"
 
 
 @pytest.mark.parametrize("value", ["hunter2", "", 5, [1]])
-def test_secret_is_masked_with_the_same_length(value):
+def test_secret_is_masked_with_the_same_length(value, set_raft_config):
     setting = Setting(value, secret=True)
     assert display(setting, value) == MASK
-    with override_settings(RAFT_CONFIG={"SETTINGS": {"PASSWORD": setting}}):
-        assert display_text("PASSWORD", Setting(value).encode(value)) == MASK
-        assert display_text("PASSWORD", "of another release") == MASK
+    set_raft_config(SETTINGS={"PASSWORD": setting})
+    assert display_text("PASSWORD", Setting(value).encode(value)) == MASK
+    assert display_text("PASSWORD", "of another release") == MASK
 
 
 @pytest.mark.parametrize(
@@ -185,18 +187,18 @@ def test_secret_is_masked_with_the_same_length(value):
     ],
 )
 @pytest.mark.parametrize("name", ["DECLARED", "UNDECLARED"])
-def test_any_stored_text_can_be_shown(name, text, shown):
-    with override_settings(RAFT_CONFIG={"SETTINGS": {"DECLARED": Setting(5)}}):
-        with revealing_unknown(is_allowed=True):
-            assert display_text(name, text) == shown
-        is_known = text is None or (name, shown) == ("DECLARED", "7")
-        assert display_text(name, text) == (shown if is_known else MASK)
+def test_any_stored_text_can_be_shown(name, text, shown, set_raft_config):
+    set_raft_config(SETTINGS={"DECLARED": Setting(5)})
+    with revealing_unknown(is_allowed=True):
+        assert display_text(name, text) == shown
+    is_known = text is None or (name, shown) == ("DECLARED", "7")
+    assert display_text(name, text) == (shown if is_known else MASK)
 
 
-def test_groups_keep_the_order_of_declaration():
+def test_groups_keep_the_order_of_declaration(set_raft_config):
     declared = {"A": Setting(1, group="x"), "B": Setting(1), "C": Setting(1, group="x")}
-    with override_settings(RAFT_CONFIG={"SETTINGS": declared}):
-        assert groups() == {"x": ["A", "C"], "": ["B"]}
+    set_raft_config(SETTINGS=declared)
+    assert groups() == {"x": ["A", "C"], "": ["B"]}
 
 
 @pytest.mark.parametrize(
@@ -238,18 +240,18 @@ def test_value_of_a_removed_setting_shows_its_rules_only_where_it_is_revealed():
         assert written_text("GONE", Setting("").encode("long text"), display, 5) == '"long…'
 
 
-def test_default_that_is_switched_off_is_kept_as_the_default():
-    with override_settings(RAFT_CONFIG={"SETTINGS": {"OPEN": Setting(default=True)}}):
-        assert (
-            display_text("OPEN", switched_text(None, off=True))
-            == "off (switched off for everybody; kept: the default)"
-        )
+def test_default_that_is_switched_off_is_kept_as_the_default(set_raft_config):
+    set_raft_config(SETTINGS={"OPEN": Setting(default=True)})
+    assert (
+        display_text("OPEN", switched_text(None, off=True))
+        == "off (switched off for everybody; kept: the default)"
+    )
 
 
-def test_label_that_is_the_name_of_another_setting_is_not_enough():
+def test_label_that_is_the_name_of_another_setting_is_not_enough(set_raft_config):
     declared = {"TAX": Setting(1), "VAT": Setting(1, label="TAX")}
-    with override_settings(RAFT_CONFIG={"SETTINGS": declared}):
-        assert labels_of(["VAT"]) == "TAX (VAT)"
+    set_raft_config(SETTINGS=declared)
+    assert labels_of(["VAT"]) == "TAX (VAT)"
 
 
 def test_preview_of_a_file_is_never_cut():

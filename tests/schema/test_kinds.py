@@ -144,10 +144,10 @@ def test_choices_need_choices():
     ],
 )
 def test_default_decides_how_the_value_of_a_form_field_is_stored(
-    field, default, kind, given, value
+    field, default, kind, given, value, set_raft_config
 ):
-    with override_settings(RAFT_CONFIG={"SETTINGS": {"A": Setting(default, type=field)}}):
-        setting = declared()["A"]
+    set_raft_config(SETTINGS={"A": Setting(default, type=field)})
+    setting = declared()["A"]
     assert setting.kind_name == kind
     assert setting.clean(given) == value
     assert setting.decode(setting.encode(value)) == value

@@ -165,42 +165,40 @@ def never(values):
 
 
 @pytest.mark.parametrize("check", [low_below_high, f"{__name__}.low_below_high"])
-def test_clean_of_the_project_gets_the_values_after_the_change(check):
-    with override_settings(
-        RAFT_CONFIG={"SETTINGS": {"LOW": Setting(1), "HIGH": Setting(5)}, "CLEAN": check}
-    ):
-        clean_together({"LOW": 4}, lambda: {"LOW": 1, "HIGH": 5})
-        with pytest.raises(ValidationError) as caught:
-            clean_together({"LOW": 6}, lambda: {"LOW": 1, "HIGH": 5})
+def test_clean_of_the_project_gets_the_values_after_the_change(check, set_raft_config):
+    set_raft_config(SETTINGS={"LOW": Setting(1), "HIGH": Setting(5)}, CLEAN=check)
+    clean_together({"LOW": 4}, lambda: {"LOW": 1, "HIGH": 5})
+    with pytest.raises(ValidationError) as caught:
+        clean_together({"LOW": 6}, lambda: {"LOW": 1, "HIGH": 5})
     assert caught.value.message_dict == {"LOW": ["It is above HIGH."]}
 
 
-def test_clean_of_the_project_gets_the_values_of_each_condition():
+def test_clean_of_the_project_gets_the_values_of_each_condition(set_raft_config):
     settings = {"LOW": Setting(1), "HIGH": Setting(5)}
-    with override_settings(RAFT_CONFIG={"SETTINGS": settings, "CLEAN": low_below_high}):
-        in_force = {"LOW": 1, "HIGH": 5}
-        clean_together({"LOW": Conditional(2, {"staff": 3})}, lambda: in_force)
-        with pytest.raises(ValidationError):
-            clean_together({"LOW": Conditional(2, {"staff": 9})}, lambda: in_force)
+    set_raft_config(SETTINGS=settings, CLEAN=low_below_high)
+    in_force = {"LOW": 1, "HIGH": 5}
+    clean_together({"LOW": Conditional(2, {"staff": 3})}, lambda: in_force)
+    with pytest.raises(ValidationError):
+        clean_together({"LOW": Conditional(2, {"staff": 9})}, lambda: in_force)
 
 
-def test_clean_does_not_get_the_conditions_that_a_change_replaces():
+def test_clean_does_not_get_the_conditions_that_a_change_replaces(set_raft_config):
     settings = {"LOW": Setting(1), "HIGH": Setting(5)}
     seen = []
     in_force = {"LOW": Conditional(1, {"staff": 4}), "HIGH": 5}
-    with override_settings(RAFT_CONFIG={"SETTINGS": settings, "CLEAN": seen.append}):
-        clean_together({"LOW": 2, "HIGH": 3}, lambda: in_force)
+    set_raft_config(SETTINGS=settings, CLEAN=seen.append)
+    clean_together({"LOW": 2, "HIGH": 3}, lambda: in_force)
     assert seen == [{"LOW": 2, "HIGH": 3}]
 
 
-def test_clean_gets_copies_of_lists():
+def test_clean_gets_copies_of_lists(set_raft_config):
     def sort(values):
         values["TAGS"].sort()
         values["PLANS"].sort()
 
     tags, plans = ["b", "a"], ["d", "c"]
-    with override_settings(RAFT_CONFIG={"CLEAN": sort}):
-        clean_together({"PLANS": plans}, lambda: {"TAGS": tags, "PLANS": []})
+    set_raft_config(CLEAN=sort)
+    clean_together({"PLANS": plans}, lambda: {"TAGS": tags, "PLANS": []})
     assert (tags, plans) == (["b", "a"], ["d", "c"])
 
 
@@ -219,7 +217,7 @@ def test_clean_of_a_class_is_called_only_if_one_of_its_settings_changes():
     assert caught.value.message_dict == {NON_FIELD_ERRORS: ["2 of ['B', 'SHOP_A']"]}
 
 
-def test_errors_of_all_checks_are_reported_together():
+def test_errors_of_all_checks_are_reported_together(set_raft_config):
     class Shop(Settings):
         A = Setting(1)
 
@@ -227,14 +225,15 @@ def test_errors_of_all_checks_are_reported_together():
         def clean(cls, values):
             raise ValidationError({"SHOP_A": ["One.", f"{values['SHOP_A']}."]})
 
-    with override_settings(RAFT_CONFIG={"CLEAN": never}), pytest.raises(ValidationError) as caught:
+    set_raft_config(CLEAN=never)
+    with pytest.raises(ValidationError) as caught:
         clean_together({"SHOP_A": 2}, lambda: {"SHOP_A": 1})
     assert caught.value.message_dict == {NON_FIELD_ERRORS: ["Never."], "SHOP_A": ["One.", "2."]}
 
 
-def test_without_clean_all_values_are_accepted():
+def test_without_clean_all_values_are_accepted(set_raft_config):
     class Shop(Settings):
         A = Setting(1)
 
-    with override_settings(RAFT_CONFIG={}):
-        clean_together({"SHOP_A": 2}, lambda: {"SHOP_A": 1})
+    set_raft_config()
+    clean_together({"SHOP_A": 2}, lambda: {"SHOP_A": 1})

@@ -117,7 +117,7 @@ def test_default_decides_the_type_and_the_stored_text_names_it(default, kind, te
         ),
     ],
 )
-def test_every_value_of_a_type_comes_back_the_same(kind, values):
+def test_every_value_of_a_type_comes_back_the_same(kind, values, set_raft_config):
     choices = A_OR_B if kind == "choices" else ()
     both = [
         Setting(None, type=kind, secret=is_secret, choices=choices) for is_secret in (False, True)
@@ -134,8 +134,8 @@ def test_every_value_of_a_type_comes_back_the_same(kind, values):
             assert setting.encode_plain(setting.decode(text)) == text
             assert setting.from_json(setting.to_json(value)) == setting.clean(value)
 
-    with override_settings(RAFT_CONFIG={"ENCRYPTION_KEYS": ["k" * 32]}):
-        check()
+    set_raft_config(ENCRYPTION_KEYS=["k" * 32])
+    check()
 
 
 @given(st.sampled_from(sorted(KINDS)), st.text() | st.from_regex(r"\A\[{0,50}[0-9]{0,5000}\Z"))

@@ -91,15 +91,15 @@ def test_file_that_root_makes_is_for_the_owner_of_the_folder(path, monkeypatch):
 
 
 @pytest.fixture
-def server(monkeypatch, tmp_path):
+def server(monkeypatch, tmp_path, set_raft_config):
     """The settings of a database that is not a file; `server.update` reaches it in another way."""
     monkeypatch.setattr(connection, "vendor", "postgresql")
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
     place = connection.settings_dict
     for key, value in {"NAME": "shop", "HOST": "127.0.0.1", "PORT": 5432}.items():
         monkeypatch.setitem(place, key, value)
-    with override_settings(RAFT_CONFIG={"NODE_ID": "b"}):
-        yield place
+    set_raft_config(NODE_ID="b")
+    return place
 
 
 def test_node_keeps_its_files_however_its_database_is_reached(server):

@@ -7,7 +7,7 @@ from unittest.mock import Mock
 import pytest
 from django.core.management import CommandError, call_command
 from django.db import connection
-from django.test import Client, override_settings
+from django.test import Client
 
 from raft_config import health
 from raft_config.cluster.operate.recovery import plan_recovery, recover
@@ -202,12 +202,12 @@ def test_older_copy_is_seen_as_such_from_its_own_page(node):
 
 
 @pytest.fixture
-def lone_node(tmp_path):
-    with override_settings(RAFT_CONFIG={"NODE_ID": "a", "VERSION_FILE": tmp_path / "v"}):
-        node = adopt(make_node(Peers()))
-        node.propose([put("X", "0")], timeout_seconds=20)
-        yield node
-        node.close()
+def lone_node(tmp_path, set_raft_config):
+    set_raft_config(NODE_ID="a", VERSION_FILE=tmp_path / "v")
+    node = adopt(make_node(Peers()))
+    node.propose([put("X", "0")], timeout_seconds=20)
+    yield node
+    node.close()
 
 
 def test_node_that_was_always_alone_goes_on_from_a_restored_copy(lone_node):

@@ -3,7 +3,6 @@
 import time
 
 import pytest
-from django.test import override_settings
 
 from raft_config.cluster.operate.backup import take_backup
 from raft_config.cluster.operate.recovery import restore_backup
@@ -98,15 +97,12 @@ def peers():
 
 
 @pytest.fixture
-def make(request, transactional_db, tmp_path, peers):
+def make(request, transactional_db, tmp_path, peers, set_raft_config):
     """Makes nodes, alone or among peers."""
 
     def make(**config):
-        config |= {"NODE_ID": "a", "VERSION_FILE": tmp_path / "version"}
-        override = override_settings(RAFT_CONFIG=config)
-        override.enable()
+        set_raft_config(config, NODE_ID="a", VERSION_FILE=tmp_path / "version")
         node = make_node(peers, clock=Clock())
-        request.addfinalizer(override.disable)
         request.addfinalizer(node.close)
         return node
 

@@ -16,7 +16,6 @@ from django.db import (
     connection,
     transaction,
 )
-from django.test import override_settings
 
 from raft_config.models import Event, Node
 from raft_config.node.node import get_node
@@ -37,11 +36,10 @@ pytestmark = pytest.mark.django_db(transaction=True)
 
 
 @pytest.fixture
-def _node(tmp_path):
-    with override_settings(RAFT_CONFIG={"VERSION_FILE": str(tmp_path / "version")}):
-        get_node().tick()
-        store()
-        yield
+def _node(tmp_path, set_raft_config):
+    set_raft_config(VERSION_FILE=str(tmp_path / "version"))
+    get_node().tick()
+    store()
 
 
 @pytest.mark.usefixtures("_node")

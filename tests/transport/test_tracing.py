@@ -6,7 +6,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from threading import Thread
 
 import pytest
-from django.test import Client, override_settings
+from django.test import Client
 from opentelemetry import trace
 from opentelemetry.sdk.trace import TracerProvider
 from opentelemetry.sdk.trace.export import SimpleSpanProcessor
@@ -41,17 +41,15 @@ TRACE = 0x0AF7651916CD43DD8448EB211C80319C
 
 
 @pytest.fixture(autouse=True)
-def raft_settings(tmp_path):
-    config = {
-        "NODE_ID": "a",
-        "PEERS": URLS,
-        "SECRETS": SECRETS,
-        "VERSION_FILE": tmp_path / "v",
-        "SETTINGS": {"X": Setting(1), "KEY": Setting("", secret=True)},
-        "ENCRYPTION_KEYS": SECRETS,
-    }
-    with override_settings(RAFT_CONFIG=config):
-        yield
+def raft_settings(tmp_path, set_raft_config):
+    set_raft_config(
+        NODE_ID="a",
+        PEERS=URLS,
+        SECRETS=SECRETS,
+        VERSION_FILE=tmp_path / "v",
+        SETTINGS={"X": Setting(1), "KEY": Setting("", secret=True)},
+        ENCRYPTION_KEYS=SECRETS,
+    )
 
 
 @pytest.fixture

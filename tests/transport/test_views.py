@@ -119,9 +119,8 @@ class FakeNode:
 
 
 @pytest.fixture(autouse=True)
-def raft_settings():
-    with override_settings(RAFT_CONFIG=CONFIG):
-        yield
+def raft_settings(set_raft_config):
+    set_raft_config(CONFIG)
 
 
 @pytest.fixture
@@ -600,9 +599,9 @@ def test_bug_here_is_one_server_error_to_django_however_often_it_is_met(node, ca
     ]
 
 
-def test_node_without_secrets_accepts_no_messages(node):
-    with override_settings(RAFT_CONFIG={"NODE_ID": "b"}):
-        response = post("ping", {})
+def test_node_without_secrets_accepts_no_messages(node, set_raft_config):
+    set_raft_config(NODE_ID="b")
+    response = post("ping", {})
     assert (response.status_code, response.is_signed) == (401, False)
 
 

@@ -11,7 +11,6 @@ from unittest.mock import Mock
 import pytest
 from django.core.exceptions import ValidationError
 from django.db import InterfaceError, OperationalError, transaction
-from django.test import override_settings
 
 from raft_config.core.effects import LeaderChanged, Removed
 from raft_config.core.events import ApplyCommit
@@ -56,18 +55,16 @@ LAST = 5
 
 
 @pytest.fixture(autouse=True)
-def raft_settings(tmp_path, monkeypatch):
+def raft_settings(tmp_path, monkeypatch, set_raft_config):
     monkeypatch.setattr(leader_client, "RETRY_SECONDS", 0.001)
-    config = {
-        "NODE_ID": "a",
-        "PEERS": URLS,
-        "SECRETS": SECRETS,
-        "SETTINGS": {"LIMIT": Setting(10), "NAME": Setting("")},
-        "WRITE_TIMEOUT_SECONDS": 20.0,
-        "VERSION_FILE": tmp_path / "version",
-    }
-    with override_settings(RAFT_CONFIG=config):
-        yield
+    set_raft_config(
+        NODE_ID="a",
+        PEERS=URLS,
+        SECRETS=SECRETS,
+        SETTINGS={"LIMIT": Setting(10), "NAME": Setting("")},
+        WRITE_TIMEOUT_SECONDS=20.0,
+        VERSION_FILE=tmp_path / "version",
+    )
 
 
 @pytest.fixture
