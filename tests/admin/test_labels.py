@@ -12,17 +12,14 @@ from raft_config.approvals.requests import open_requests
 from .conftest import HISTORY, LIMIT, LIST, text_of
 
 
-def declare(settings, **declared):
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
-
-
-def test_history_finds_renamed_secret_and_scheduled_changes_by_label(editor, settings):
+def test_history_finds_renamed_secret_and_scheduled_changes_by_label(editor, update_raft_config):
     config.set("NOTE", "Lift out of order", comment="Before the rename")
-    declare(
-        settings,
-        BANNER=Setting("", type="text", label="Notice", renamed_from=["NOTE"]),
-        KEY=Setting("", label="Key for notices", secret=True),
-        LIMIT=Setting(10, label="Orders"),
+    update_raft_config(
+        SETTINGS={
+            "BANNER": Setting("", type="text", label="Notice", renamed_from=["NOTE"]),
+            "KEY": Setting("", label="Key for notices", secret=True),
+            "LIMIT": Setting(10, label="Orders"),
+        }
     )
     config.set("KEY", "abc", comment="A secret")
     config.set("BANNER", "Closed", comment="For tomorrow", apply_at=timezone.now() + timedelta(1))
@@ -33,16 +30,16 @@ def test_history_finds_renamed_secret_and_scheduled_changes_by_label(editor, set
     assert "Unrelated" not in text
 
 
-def test_closed_request_names_its_settings(editor, settings):
-    declare(settings, LIMIT=Setting(10, label="Orders an hour", approval=True))
+def test_closed_request_names_its_settings(editor, update_raft_config):
+    update_raft_config(SETTINGS={"LIMIT": Setting(10, label="Orders an hour", approval=True)})
     editor.send(LIMIT, LIMIT="11", comment="More staff", _reviewed="1")
     (request,) = open_requests()
     page = editor.send(f"{LIST}requests/{request.number}/", _answer="withdrawn")
     assert "Closed lately Orders an hour" in text_of(page)
 
 
-def test_names_for_screen_readers_have_no_space_before_the_colon(editor, settings):
-    declare(settings, OPEN=Setting(default=False, label="New player"))
+def test_names_for_screen_readers_have_no_space_before_the_colon(editor, update_raft_config):
+    update_raft_config(SETTINGS={"OPEN": Setting(default=False, label="New player")})
     config.set("OPEN", True)
     config.switch_off("OPEN")
     page = editor.get(f"{LIST}edit/?name=OPEN").text

@@ -117,20 +117,16 @@ def test_edited_plan_keeps_its_own_conditions_and_shows_none_of_them(editor):
         assert PASSWORD not in page.content.decode()
 
 
-def declare(settings, **more):
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {**SETTINGS, **more}}
-
-
 def test_as_dict_masks_it():
     assert config.as_dict()["KEY"] == "********"
 
 
 @pytest.mark.parametrize("successor", [{}, {"KEY": Setting(1)}], ids=["removed", "another type"])
 def test_without_its_declaration_only_who_may_change_all_sees_it(
-    editor, staff, settings, capsys, successor
+    editor, staff, update_raft_config, capsys, successor
 ):
     config.set("KEY", f"next-{PASSWORD}", apply_at=timezone.now() + timedelta(days=9))
-    declare(settings, **successor)
+    update_raft_config(SETTINGS={**SETTINGS, **successor})
     viewer = staff("view_storedvalue", "change_group_orders")
     for url in (HISTORY, f"{HISTORY}diff/?from=1", SCHEDULES, "/api/settings/history/"):
         assert PASSWORD in editor.get(url).content.decode(), url
@@ -143,9 +139,9 @@ def test_without_its_declaration_only_who_may_change_all_sees_it(
     assert display_text("KEY", history.changes()[0].new) == "********"
 
 
-def test_notification_masks_a_removed_one_even_if_a_command_sends_it(settings):
+def test_notification_masks_a_removed_one_even_if_a_command_sends_it(update_raft_config):
     change = history.changes()[0]
-    declare(settings)
+    update_raft_config(SETTINGS=SETTINGS)
     message = Message("setting.changed", 1, change.note, {"KEY": (change.old, change.new)})
     with revealing_unknown(is_allowed=True):
         assert PASSWORD not in message.text + message.as_json(10_000)
@@ -156,7 +152,9 @@ def test_admin_says_where_its_conditions_and_rollouts_are_changed(editor, page):
     assert "KEY is masked. Use the command line" in editor.text(f"{LIST}{page}/?name=KEY", 404)
 
 
-def test_every_feature_works_with_it_and_no_page_or_log_has_it(editor, staff, settings, caplog):
+def test_every_feature_works_with_it_and_no_page_or_log_has_it(
+    editor, staff, update_raft_config, caplog
+):
     caplog.set_level("DEBUG", "raft_config")
     own, pages = f"{EDIT}?name=KEY", []
 
@@ -186,7 +184,9 @@ def test_every_feature_works_with_it_and_no_page_or_log_has_it(editor, staff, se
     rollouts.take_back("KEY")
     check(PASSWORD)
 
-    declare(settings, KEY=Setting("", type=password_field, approval=True))
+    update_raft_config(
+        SETTINGS={**SETTINGS, "KEY": Setting("", type=password_field, approval=True)}
+    )
     create_group_permissions(apps.get_app_config("raft_config"), apps)
     review = editor.send(own, 200, KEY=f"{PASSWORD}-4")
     pages += [review, editor.send_again(review, comment="It has expired")]

@@ -37,14 +37,13 @@ SETTINGS = {
 
 
 @pytest.fixture(autouse=True)
-def site(settings, set_raft_config, tmp_path, transactional_db):
+def site(set_raft_config, tmp_path, transactional_db):
     """The settings of a cluster of one; a test may change them before its first request."""
     set_raft_config(
         SETTINGS=SETTINGS,
         VERSION_FILE=str(tmp_path / "version"),
         ENCRYPTION_KEYS=["for the tests only, and long enough for that"],
     )
-    return settings
 
 
 class Api:

@@ -113,7 +113,7 @@ def test_it_neither_shows_a_secret_nor_confirms_a_guess(api):
     assert SECRET not in str(api.answers)
 
 
-def test_it_stores_no_file_and_requests_no_approval(api, site, update_raft_config):
+def test_it_stores_no_file_and_requests_no_approval(api, update_raft_config):
     declared = {**SETTINGS, "TERMS": Setting(None, type="file", approval=True)}
     update_raft_config(SETTINGS=declared)
     tried = dry_run(api, "PUT", "TERMS/", {"value": "data:text/plain;base64,SGk="}).data

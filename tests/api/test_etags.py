@@ -39,7 +39,7 @@ def test_etag_begins_with_the_index(api):
 
 
 def test_new_default_or_permission_changes_the_etag_at_the_same_index(
-    api, logged_in, site, update_raft_config
+    api, logged_in, update_raft_config
 ):
     tag, list_tag = api.get("THEME/").headers["ETag"], api.get().headers["ETag"]
     seen = logged_in("view Shop").get(headers={"If-None-Match": list_tag})
@@ -123,7 +123,7 @@ def test_setting_that_was_reset_since_the_list_was_read_has_changed(api):
     assert problem(response, 412, "precondition_failed")["actual"] == {"MAX_ITEMS": 0}
 
 
-def test_if_match_waits_for_an_index_that_is_not_applied_yet(api, site, update_raft_config):
+def test_if_match_waits_for_an_index_that_is_not_applied_yet(api, update_raft_config):
     update_raft_config(WRITE_TIMEOUT_SECONDS=0.2)
     response = api.patch("", {"values": {"MAX_ITEMS": 1}}, headers={"If-Match": '"999"'})
     problem(response, 503, "stale")

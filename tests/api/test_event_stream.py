@@ -154,7 +154,7 @@ async def _parts(content):
     yield content
 
 
-def test_client_that_leaves_before_its_stream_begins_takes_no_place(api, site, update_raft_config):
+def test_client_that_leaves_before_its_stream_begins_takes_no_place(api, update_raft_config):
     """Django closes no response that it was still making when the client left."""
     update_raft_config(WATCH_MAX_WAITERS=1)
 
@@ -167,7 +167,7 @@ def test_client_that_leaves_before_its_stream_begins_takes_no_place(api, site, u
     assert WAITERS.count == 0
 
 
-def test_full_server_tells_a_browser_when_to_connect_again(ask, site, update_raft_config):
+def test_full_server_tells_a_browser_when_to_connect_again(ask, update_raft_config):
     """An EventSource gives up for good after any other status than 200."""
     update_raft_config(WATCH_MAX_WAITERS=1)
 
@@ -184,8 +184,8 @@ def test_full_server_tells_a_browser_when_to_connect_again(ask, site, update_raf
     assert (accepted.status_code, text) == (200, b"retry: 1000\n\n")
 
 
-def test_events_pass_through_the_compression_of_django(ask, site):
-    site.MIDDLEWARE = ["django.middleware.gzip.GZipMiddleware", *site.MIDDLEWARE]
+def test_events_pass_through_the_compression_of_django(ask, settings):
+    settings.MIDDLEWARE = ["django.middleware.gzip.GZipMiddleware", *settings.MIDDLEWARE]
 
     async def run():
         _, text, stream = await ask({"Accept-Encoding": "gzip"})
@@ -266,7 +266,7 @@ def test_server_continues_a_stream_after_a_broken_connection(listen):
 
 
 @pytest.mark.slow
-def test_client_that_leaves_frees_its_place(listen, site, update_raft_config):
+def test_client_that_leaves_frees_its_place(listen, update_raft_config):
     update_raft_config(WATCH_MAX_WAITERS=2)
     index = change({"MAX_ITEMS": 0})
     stream = listen()
@@ -288,7 +288,7 @@ def test_server_stops_while_a_stream_is_open(listen, uvicorn_server):
 
 
 @pytest.mark.slow
-def test_more_clients_than_are_allowed_are_refused_by_the_server(listen, site, update_raft_config):
+def test_more_clients_than_are_allowed_are_refused_by_the_server(listen, update_raft_config):
     update_raft_config(WATCH_MAX_WAITERS=3)
     change({"MAX_ITEMS": 0})
     streams = [listen() for _ in range(3)]

@@ -40,7 +40,7 @@ def test_history_has_who_changed_what_from_where_and_why(api):
     }
 
 
-def test_value_of_null_is_not_the_same_as_no_value(api, site, update_raft_config):
+def test_value_of_null_is_not_the_same_as_no_value(api, update_raft_config):
     settings = {**SETTINGS, "NOTE": Setting(None, type="text")}
     update_raft_config(SETTINGS=settings)
     index = change({"NOTE": None})
@@ -88,11 +88,12 @@ def test_wrong_parameter_of_the_history_is_400(api):
 
 
 def test_undeclared_name_is_shown_to_users_who_may_see_everything(
-    api, logged_in, site, update_raft_config
+    api, logged_in, settings, update_raft_config
 ):
     change({"BANNER": "old words"})
-    settings = {n: setting for n, setting in site.RAFT_CONFIG["SETTINGS"].items() if n != "BANNER"}
-    update_raft_config(SETTINGS=settings)
+    declared = dict(settings.RAFT_CONFIG["SETTINGS"])
+    del declared["BANNER"]
+    update_raft_config(SETTINGS=declared)
     (row,) = api.get("history/").data["changes"]
     assert "old words" in row["new"]["value"]
     assert names(logged_in("view Shop").get("history/")) == []
@@ -239,7 +240,7 @@ def test_restore_needs_the_permission_for_all_that_it_changes(api, logged_in):
 
 
 @pytest.mark.slow
-def test_restore_leaves_out_settings_of_the_environment(api, site, update_raft_config, monkeypatch):
+def test_restore_leaves_out_settings_of_the_environment(api, update_raft_config, monkeypatch):
     update_raft_config(SETTINGS={**SETTINGS, "REGION": Setting("eu", env="SHOP_REGION")})
     change({"MAX_ITEMS": 30, "REGION": "us"})
     monkeypatch.setenv("SHOP_REGION", "uk")
@@ -253,7 +254,7 @@ def test_restore_leaves_out_settings_of_the_environment(api, site, update_raft_c
 
 
 @pytest.mark.slow
-def test_revert_restores_a_value_under_the_former_name(api, site, update_raft_config):
+def test_revert_restores_a_value_under_the_former_name(api, update_raft_config):
     renamed = {name: setting for name, setting in SETTINGS.items() if name != "MAX_ITEMS"}
     renamed["PAGE_SIZE"] = Setting(10, renamed_from="MAX_ITEMS")
     first = change({"MAX_ITEMS": 30})
@@ -274,9 +275,9 @@ def test_revert_restores_a_value_under_the_former_name(api, site, update_raft_co
     assert config.PAGE_SIZE == 10
 
 
-def test_change_under_a_former_name_conflicts_with_an_older_version(api, site, set_raft_config):
+def test_change_under_a_former_name_conflicts_with_an_older_version(api, settings, set_raft_config):
     """While nodes of both releases run, each changes its own name."""
-    older = site.RAFT_CONFIG
+    older = settings.RAFT_CONFIG
     renamed = {"PAGE_SIZE": Setting(10, renamed_from="MAX_ITEMS")}
     change({"MAX_ITEMS": 30})
     newer = {**older, "SETTINGS": renamed}
@@ -291,7 +292,7 @@ def test_change_under_a_former_name_conflicts_with_an_older_version(api, site, s
 
 @pytest.mark.slow
 def test_history_of_a_setting_goes_back_to_before_it_was_renamed(
-    api, logged_in, site, update_raft_config
+    api, logged_in, update_raft_config
 ):
     """A reader of its group sees it as well, and those who watch it are told."""
     first = change({"MAX_ITEMS": 30})
@@ -305,7 +306,7 @@ def test_history_of_a_setting_goes_back_to_before_it_was_renamed(
     assert [(row["index"], row["name"]) for row in watched["changes"]] == [(first, "MAX_ITEMS")]
 
 
-def test_secret_of_a_former_name_stays_masked(api, site, update_raft_config):
+def test_secret_of_a_former_name_stays_masked(api, update_raft_config):
     change({"MAX_ITEMS": 30})
     renamed = {"PAGE_SIZE": Setting(10, secret=True, renamed_from="MAX_ITEMS")}
     update_raft_config(SETTINGS=renamed)

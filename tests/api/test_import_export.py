@@ -117,7 +117,7 @@ def test_import_needs_the_permission_for_all_that_it_changes(logged_in):
 
 
 def test_import_lists_the_settings_that_the_environment_decides(
-    api, site, update_raft_config, monkeypatch
+    api, update_raft_config, monkeypatch
 ):
     monkeypatch.setenv("SHOP_REGION", "us")
     settings = {**SETTINGS, "REGION": Setting("eu", env="SHOP_REGION")}
@@ -128,7 +128,7 @@ def test_import_lists_the_settings_that_the_environment_decides(
 
 
 def test_former_name_in_a_file_needs_the_permission_for_the_present_one(
-    logged_in, site, update_raft_config
+    logged_in, update_raft_config
 ):
     renamed = {"PAGE_SIZE": Setting(20, group="Shop", renamed_from="MAX_ITEMS")}
     update_raft_config(SETTINGS=renamed)

@@ -96,7 +96,7 @@ def test_clients_that_try_again_cause_no_mails_to_admins(api, failing, caplog, e
 
 
 @pytest.mark.slow
-def test_node_that_is_cut_off_reads_what_it_has_and_changes_nothing(api, site, update_raft_config):
+def test_node_that_is_cut_off_reads_what_it_has_and_changes_nothing(api, update_raft_config):
     peers = {name: f"http://127.0.0.1:1/{name}" for name in "abc"}
     update_raft_config(
         NODE_ID="a",
@@ -135,8 +135,8 @@ def test_unknown_outcome_names_the_request_to_retry_and_the_retry_has_one_effect
 
 
 @pytest.mark.parametrize("error", [InvariantViolatedError(SECRET), RuntimeError(SECRET)], ids=repr)
-def test_own_fault_is_logged_and_not_shown(api, failing, site, caplog, error):
-    site.DEBUG = True
+def test_own_fault_is_logged_and_not_shown(api, failing, settings, caplog, error):
+    settings.DEBUG = True
     failing(error)
     with caplog.at_level(logging.ERROR, logger="raft_config"):
         response = api.patch("", BODY)

@@ -30,9 +30,7 @@ def test_list_has_the_newest_values_although_the_request_is_pinned(api):
         assert (rows(api.get())["MAX_ITEMS"]["value"], config.MAX_ITEMS) == (40, 30)
 
 
-def test_stored_value_that_cannot_be_read_is_a_problem_of_its_setting(
-    api, site, update_raft_config
-):
+def test_stored_value_that_cannot_be_read_is_a_problem_of_its_setting(api, update_raft_config):
     change({"MAX_ITEMS": 30})
     update_raft_config(SETTINGS={"MAX_ITEMS": Setting([])})
     found = rows(api.get())["MAX_ITEMS"]
@@ -109,7 +107,7 @@ def test_value_of_override_config_is_shown(api):
         assert api.get("MAX_ITEMS/").data["value"] == 7
 
 
-def test_value_of_each_type_can_be_written_as_it_was_read(api, site, update_raft_config):
+def test_value_of_each_type_can_be_written_as_it_was_read(api, update_raft_config):
     values = {
         "A": Decimal("1.50"),
         "B": dt.timedelta(seconds=1.5),
@@ -163,7 +161,7 @@ def test_secret_that_is_not_set_is_masked_too(api):
 # -- how fresh
 
 
-def test_read_waits_for_the_index_it_is_asked_for(api, site, update_raft_config):
+def test_read_waits_for_the_index_it_is_asked_for(api, update_raft_config):
     update_raft_config(WRITE_TIMEOUT_SECONDS=0.2)
     index = change({"MAX_ITEMS": 30})
     assert api.get(f"MAX_ITEMS/?at_least={index}").data["value"] == 30
@@ -307,7 +305,7 @@ def test_meta_shows_what_is_applied_and_who_leads(api):
 
 
 def test_renamed_setting_is_shown_and_planned_with_what_its_former_name_holds(
-    api, site, update_raft_config
+    api, update_raft_config
 ):
     index = change({"MAX_ITEMS": 30})
     renamed = {"PAGE_SIZE": Setting(20, renamed_from="MAX_ITEMS")}

@@ -202,9 +202,7 @@ def test_index_of_another_cluster_is_410(api):
 
 
 @pytest.mark.slow
-def test_further_clients_get_503_when_all_places_are_taken(
-    watch, api, threads, site, update_raft_config
-):
+def test_further_clients_get_503_when_all_places_are_taken(watch, api, threads, update_raft_config):
     update_raft_config(WATCH_MAX_WAITERS=2)
     begin = change({"MAX_ITEMS": 30})
     waiters = [threads(watch, f"index={begin}&timeout=60") for _ in range(2)]

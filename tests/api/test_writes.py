@@ -190,9 +190,7 @@ def test_scheduled_change_shows_only_what_the_reader_may_see(api, logged_in):
     assert len(history.scheduled()) == 2
 
 
-def test_viewer_cannot_cancel_a_change_of_an_undeclared_setting(
-    api, logged_in, site, update_raft_config
-):
+def test_viewer_cannot_cancel_a_change_of_an_undeclared_setting(api, logged_in, update_raft_config):
     soon = dt.datetime.now(dt.timezone.utc) + dt.timedelta(days=1)
     schedule_id = change({"BANNER": "x"}, apply_at=soon)
     settings = {name: setting for name, setting in SETTINGS.items() if name != "BANNER"}
@@ -228,8 +226,8 @@ def test_anonymous_user_may_see_and_change_nothing(nobody):
         assert response.data["code"] == "not_authenticated"
 
 
-def test_anonymous_user_may_be_none_as_rest_framework_allows(nobody, site):
-    site.REST_FRAMEWORK = {**site.REST_FRAMEWORK, "UNAUTHENTICATED_USER": None}
+def test_anonymous_user_may_be_none_as_rest_framework_allows(nobody, settings):
+    settings.REST_FRAMEWORK = {**settings.REST_FRAMEWORK, "UNAUTHENTICATED_USER": None}
     problem(nobody.get("MAX_ITEMS/"), 403, "not_authenticated")
     problem(nobody.get("watch/"), 403, "not_authenticated")
 
@@ -288,7 +286,7 @@ def test_hidden_setting_looks_like_an_undeclared_one(logged_in):
 
 
 def test_error_of_the_projects_check_about_a_hidden_setting_is_not_shown(
-    logged_in, site, update_raft_config
+    logged_in, update_raft_config
 ):
     def clean(values):
         raise ValidationError({"SENDER": f"{values['SENDER']} is full.", "MAX_ITEMS": "Too many."})
@@ -312,7 +310,7 @@ def test_session_needs_the_csrf_token_for_a_write(api):
 # -- secrets
 
 
-def test_secret_is_written_and_never_shown_also_if_it_is_not_valid(api, site, update_raft_config):
+def test_secret_is_written_and_never_shown_also_if_it_is_not_valid(api, update_raft_config):
     def refuse(value):
         if value:
             raise ValidationError(f"{value} is no key")
@@ -327,7 +325,7 @@ def test_secret_is_written_and_never_shown_also_if_it_is_not_valid(api, site, up
     assert SECRET not in repr(api.answers)
 
 
-def test_secret_in_an_error_of_the_projects_check_is_not_shown(api, site, update_raft_config):
+def test_secret_in_an_error_of_the_projects_check_is_not_shown(api, update_raft_config):
     def clean(values):
         raise ValidationError({"API_KEY": f"{values['API_KEY']} fits nothing."})
 
@@ -353,7 +351,7 @@ def test_write_works_in_a_project_with_atomic_requests(api, settings):
         settings.DATABASES["default"]["ATOMIC_REQUESTS"] = False
 
 
-def test_value_of_the_environment_cannot_be_changed(api, site, update_raft_config, monkeypatch):
+def test_value_of_the_environment_cannot_be_changed(api, update_raft_config, monkeypatch):
     settings = {**SETTINGS, "REGION": Setting("eu", env="SHOP_REGION")}
     update_raft_config(SETTINGS=settings)
     monkeypatch.setenv("SHOP_REGION", "us")
@@ -363,7 +361,7 @@ def test_value_of_the_environment_cannot_be_changed(api, site, update_raft_confi
     assert "SHOP_REGION" in errors["REGION"][0]
 
 
-def test_values_that_do_not_fit_together_are_reported(api, site, update_raft_config):
+def test_values_that_do_not_fit_together_are_reported(api, update_raft_config):
     def clean(values):
         if values["MAX_ITEMS"] > 10 and values["THEME"] == "dark":
             raise ValidationError({"THEME": "Too many items to show in the dark."})
@@ -384,7 +382,7 @@ def test_values_that_do_not_fit_together_are_reported(api, site, update_raft_con
     ],
 )
 def test_doubtful_duration_gets_a_warning_with_what_was_stored(
-    api, site, update_raft_config, sent, text, is_doubtful
+    api, update_raft_config, sent, text, is_doubtful
 ):
     update_raft_config(SETTINGS={"TTL": Setting(dt.timedelta(hours=1))})
     conditional = {"values": {"TTL": "2h"}, "when": {"TTL": [{"if": "staff", "value": sent}]}}

@@ -22,14 +22,13 @@ SETTINGS = {
 
 
 @pytest.fixture
-def site(settings, set_raft_config, tmp_path, node):
+def site(set_raft_config, tmp_path, node):
     set_raft_config(
         SETTINGS=SETTINGS,
         VERSION_FILE=str(tmp_path / "version"),
         ENCRYPTION_KEYS=["for the tests only, and long enough for that"],
     )
     create_group_permissions(apps.get_app_config("raft_config"), apps)
-    return settings
 
 
 @pytest.fixture

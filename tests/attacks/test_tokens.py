@@ -34,13 +34,12 @@ HISTORY = "/admin/raft_config/change/"
 
 
 @pytest.fixture(autouse=True)
-def site(settings, set_raft_config, tmp_path, node):
+def site(set_raft_config, tmp_path, node):
     set_raft_config(
         SETTINGS=SETTINGS,
         VERSION_FILE=str(tmp_path / "version"),
         ENCRYPTION_KEYS=["for the tests only, and long enough for that"],
     )
-    return settings
 
 
 @pytest.fixture

@@ -22,10 +22,6 @@ def put(*words):
     return run("set", *words, "--json").json["index"]
 
 
-def redeclare(settings, **declared):
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
-
-
 # -- history
 
 
@@ -53,11 +49,13 @@ def test_history_shows_who_when_from_where_what_and_why_newest_first():
 
 
 @pytest.mark.slow
-def test_history_of_a_misspelt_name_is_refused_and_that_of_a_former_setting_shown(settings):
+def test_history_of_a_misspelt_name_is_refused_and_that_of_a_former_setting_shown(
+    update_raft_config,
+):
     put("MAX_ITEMS=30")
     assert run("history", "NOTE").lines == []
     assert "Did you mean 'MAX_ITEMS'?" in run("history", "MAX_ITEM").error
-    redeclare(settings, NOTE=SETTINGS["NOTE"])
+    update_raft_config(SETTINGS={"NOTE": SETTINGS["NOTE"]})
     assert len(run("history", "MAX_ITEMS").lines) == 1
 
 
@@ -160,32 +158,34 @@ def test_restore_brings_everything_back_to_how_it_was():
 
 
 @pytest.mark.slow
-def test_value_that_would_be_refused_today_is_not_restored(settings):
+def test_value_that_would_be_refused_today_is_not_restored(update_raft_config):
     then = put("MAX_ITEMS=90", "NOTE=x")
     put("MAX_ITEMS=30", "NOTE=y")
-    redeclare(settings, MAX_ITEMS=Setting(20, choices=[(20, "few"), (30, "many")]), NOTE=("",))
+    update_raft_config(
+        SETTINGS={"MAX_ITEMS": Setting(20, choices=[(20, "few"), (30, "many")]), "NOTE": ("",)}
+    )
     ended = run("restore", then)
     assert (ended.code, config.NOTE) == (1, "y")
     assert ended.error.startswith("MAX_ITEMS: ")
 
 
 @pytest.mark.slow
-def test_name_that_nobody_declares_any_more_is_left_alone(settings):
+def test_name_that_nobody_declares_any_more_is_left_alone(update_raft_config):
     then = put("MAX_ITEMS=90", "NOTE=x")
     put("MAX_ITEMS=30", "NOTE=y")
-    redeclare(settings, MAX_ITEMS=(20,))
+    update_raft_config(SETTINGS={"MAX_ITEMS": (20,)})
     ended = run("restore", then)
     assert ended.lines[:2] == [
         "MAX_ITEMS: 30 -> 90",
         "NOTE: not declared here, skipped",
     ]
-    redeclare(settings, **SETTINGS)
+    update_raft_config(SETTINGS=SETTINGS)
     assert config.NOTE == "y"
 
 
 @pytest.mark.slow
-def test_name_that_the_environment_decides_is_left_alone(settings, monkeypatch):
-    redeclare(settings, MAX_ITEMS=(20,), PORT=Setting(1, env="SHOP_PORT"))
+def test_name_that_the_environment_decides_is_left_alone(update_raft_config, monkeypatch):
+    update_raft_config(SETTINGS={"MAX_ITEMS": (20,), "PORT": Setting(1, env="SHOP_PORT")})
     then = put("MAX_ITEMS=90", "PORT=2")
     put("MAX_ITEMS=30", "PORT=3")
     monkeypatch.setenv("SHOP_PORT", "9")
@@ -245,10 +245,12 @@ def test_change_that_does_not_wait_cannot_be_cancelled():
 
 
 @pytest.mark.slow
-def test_stale_shows_what_nobody_declares_and_former_names(settings):
+def test_stale_shows_what_nobody_declares_and_former_names(update_raft_config):
     put("NOTE=x", "MAX_ITEMS=30", "TAX=0.07")
     assert run("stale").lines == ["Nothing is stale"]
-    redeclare(settings, PAGE_SIZE=Setting(20, renamed_from=("MAX_ITEMS",)), TAX=SETTINGS["TAX"])
+    update_raft_config(
+        SETTINGS={"PAGE_SIZE": Setting(20, renamed_from=("MAX_ITEMS",)), "TAX": SETTINGS["TAX"]}
+    )
     ended = run("stale")
     assert ended.code == 6
     assert ended.lines[0].startswith("NOTE: no longer declared: ")
@@ -259,9 +261,13 @@ def test_stale_shows_what_nobody_declares_and_former_names(settings):
     }
 
 
-def test_prune_removes_it_as_one_entry_and_keeps_values_under_their_present_name(settings):
+def test_prune_removes_it_as_one_entry_and_keeps_values_under_their_present_name(
+    update_raft_config,
+):
     put("NOTE=x", "MAX_ITEMS=30", "TAX=0.07")
-    redeclare(settings, PAGE_SIZE=Setting(20, renamed_from=("MAX_ITEMS",)), TAX=SETTINGS["TAX"])
+    update_raft_config(
+        SETTINGS={"PAGE_SIZE": Setting(20, renamed_from=("MAX_ITEMS",)), "TAX": SETTINGS["TAX"]}
+    )
     assert config.PAGE_SIZE == 30
     ended = run("stale", "--prune", "--user", "eve")
     found = history.changes(limit=3)
@@ -278,11 +284,13 @@ def test_prune_removes_it_as_one_entry_and_keeps_values_under_their_present_name
     assert run("stale").code == 0
 
 
-def test_prune_does_not_bring_back_the_value_of_a_former_name(settings):
+def test_prune_does_not_bring_back_the_value_of_a_former_name(update_raft_config):
     put("MAX_ITEMS=30", "TAX=0.07")
-    redeclare(settings, TAX=SETTINGS["TAX"], PAGE_SIZE=Setting(20))
+    update_raft_config(SETTINGS={"TAX": SETTINGS["TAX"], "PAGE_SIZE": Setting(20)})
     put("PAGE_SIZE=40")
-    redeclare(settings, TAX=SETTINGS["TAX"], PAGE_SIZE=Setting(20, renamed_from=("MAX_ITEMS",)))
+    update_raft_config(
+        SETTINGS={"TAX": SETTINGS["TAX"], "PAGE_SIZE": Setting(20, renamed_from=("MAX_ITEMS",))}
+    )
     assert run("stale", "--prune").code == 0
     assert config.PAGE_SIZE == 40
 

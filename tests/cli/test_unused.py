@@ -22,14 +22,6 @@ BEGIN = dt.datetime(2100, 1, 1, 12, tzinfo=dt.timezone.utc)
 
 
 @pytest.fixture
-def declare(update_raft_config):
-    def declare(**declared):
-        update_raft_config(SETTINGS=declared)
-
-    return declare
-
-
-@pytest.fixture
 def _engines(settings, tmp_path):
     loaders = [("django.template.loaders.filesystem.Loader", [tmp_path / "letters"])]
     settings.TEMPLATES = [
@@ -79,8 +71,10 @@ def write(folder, name, text):
     ],
 )
 @pytest.mark.usefixtures("_engines")
-def test_setting_is_used_where_code_or_a_template_names_it(declare, tmp_path, name, text, is_used):
-    declare(LIMIT=Setting(1))
+def test_setting_is_used_where_code_or_a_template_names_it(
+    update_raft_config, tmp_path, name, text, is_used
+):
+    update_raft_config(SETTINGS={"LIMIT": Setting(1)})
     write(tmp_path, "env/pyvenv.cfg", "")
     write(tmp_path, name, text)
     ended = run("unused", tmp_path, "--json")
@@ -93,9 +87,9 @@ def test_setting_is_used_where_code_or_a_template_names_it(declare, tmp_path, na
 @pytest.mark.parametrize("key", ["MEDIA_ROOT", "STORAGES"])
 @pytest.mark.usefixtures("_engines")
 def test_uploads_are_not_read_unless_code_is_kept_there(
-    declare, settings, tmp_path, monkeypatch, *, key, uploads, is_read
+    update_raft_config, settings, tmp_path, monkeypatch, *, key, uploads, is_read
 ):
-    declare(LIMIT=Setting(1))
+    update_raft_config(SETTINGS={"LIMIT": Setting(1)})
     folder = tmp_path / (uploads or "shop")
     write(folder, "page.html", "{{ config.LIMIT }}")
     monkeypatch.chdir(folder)  # an empty setting does not mean the current folder
@@ -108,7 +102,7 @@ def test_uploads_are_not_read_unless_code_is_kept_there(
     assert run("unused", tmp_path, "--json").json["unnamed"] == ([] if is_read else ["LIMIT"])
 
 
-def test_flag_is_used_in_each_spelling_that_the_app_accepts(declare, tmp_path):
+def test_flag_is_used_in_each_spelling_that_the_app_accepts(update_raft_config, tmp_path):
     code = {
         "NEW_CHECKOUT": "flag_required('!new-checkout')",
         "OUTBOUND_PHONE": "is_on_in_task('outbound_phone', user)",
@@ -123,20 +117,24 @@ def test_flag_is_used_in_each_spelling_that_the_app_accepts(declare, tmp_path):
         "IN_SCRIPT": "<script>isActive(`in_script`)</script>",
     }
     flags = {name: Setting(default=False) for name in (*code, *templates, "FORGOTTEN")}
-    declare(**flags | {"RENAMED": Setting(default=False, renamed_from="FORMER_NAME")})
+    update_raft_config(
+        SETTINGS=flags | {"RENAMED": Setting(default=False, renamed_from="FORMER_NAME")}
+    )
     write(tmp_path, "views.py", "\n".join(code.values()))
     write(tmp_path, "page.html", "\n".join([*templates.values(), "Have you forgotten it?"]))
     write(tmp_path, "raft_settings.py", "FORGOTTEN = Setting(False, 'Forgotten')")
     assert run("unused", tmp_path, "--json").json["unnamed"] == ["FORGOTTEN"]
 
 
-def test_project_is_found_and_the_answer_says_what_was_not_seen(declare, tmp_path, monkeypatch):
+def test_project_is_found_and_the_answer_says_what_was_not_seen(
+    update_raft_config, tmp_path, monkeypatch
+):
     class Shop(Settings):
         OPEN = Setting(default=True)
         OLD = Setting(1)
 
     try:
-        declare()
+        update_raft_config(SETTINGS={})
         main = SimpleNamespace(__file__=str(tmp_path / "manage.py"))
         monkeypatch.setitem(sys.modules, "__main__", main)
         write(tmp_path, "shop/raft_settings.py", "class Shop(Settings):\n OLD = Setting(1)")
@@ -154,9 +152,11 @@ def test_project_is_found_and_the_answer_says_what_was_not_seen(declare, tmp_pat
 
 
 @pytest.mark.slow
-def test_flag_is_settled_after_90_days_with_one_value_for_everybody(declare, tmp_path):
+def test_flag_is_settled_after_90_days_with_one_value_for_everybody(update_raft_config, tmp_path):
     flags = ("ON", "RESET", "ALIKE", "OFF", "SHARE", "PLANNED", "LATER", "NEVER")
-    declare(LIMIT=Setting(1), **{name: Setting(default=False) for name in flags})
+    update_raft_config(
+        SETTINGS={"LIMIT": Setting(1), **{name: Setting(default=False) for name in flags}}
+    )
     write(tmp_path, "a.html", " ".join([*flags, "LIMIT"]))
     with time_machine.travel(BEGIN, tick=False) as clock:
         share = Conditional(False, when={"50 %": True})
@@ -180,8 +180,8 @@ def test_flag_is_settled_after_90_days_with_one_value_for_everybody(declare, tmp
         assert run("unused", tmp_path, "--days=1", "--json").json["settled"]["LATER"] == 1
 
 
-def test_templates_behind_a_link_count_and_a_circle_of_links_ends(declare, tmp_path):
-    declare(LIMIT=Setting(1))
+def test_templates_behind_a_link_count_and_a_circle_of_links_ends(update_raft_config, tmp_path):
+    update_raft_config(SETTINGS={"LIMIT": Setting(1)})
     write(tmp_path, "theme/mail", "{{ config.LIMIT }}")
     (tmp_path / "site").mkdir()
     (tmp_path / "site/templates").symlink_to(tmp_path / "theme")
@@ -189,16 +189,20 @@ def test_templates_behind_a_link_count_and_a_circle_of_links_ends(declare, tmp_p
     assert run("unused", tmp_path / "site").code == 0
 
 
-def test_permanent_setting_is_never_listed(declare, tmp_path):
-    declare(PAYMENTS=Setting(default=False, permanent=True))
+def test_permanent_setting_is_never_listed(update_raft_config, tmp_path):
+    update_raft_config(SETTINGS={"PAYMENTS": Setting(default=False, permanent=True)})
     config.set("PAYMENTS", True)
     assert run("unused", tmp_path, "--days=0").code == 0
-    declare(PAYMENTS=Setting(default=False, permanent=True, remove_after=BEGIN.date()))
+    update_raft_config(
+        SETTINGS={"PAYMENTS": Setting(default=False, permanent=True, remove_after=BEGIN.date())}
+    )
     assert "is permanent, and has a remove_after" in str(*schema.problems())
 
 
-def test_flag_whose_change_is_forgotten_is_as_old_as_the_history(declare, tmp_path, monkeypatch):
-    declare(LIMIT=Setting(1), ON=Setting(default=False))
+def test_flag_whose_change_is_forgotten_is_as_old_as_the_history(
+    update_raft_config, tmp_path, monkeypatch
+):
+    update_raft_config(SETTINGS={"LIMIT": Setting(1), "ON": Setting(default=False)})
     shorten_history(monkeypatch, 1)
     with time_machine.travel(BEGIN, tick=False) as clock:
         config.set("ON", True)
@@ -209,9 +213,13 @@ def test_flag_whose_change_is_forgotten_is_as_old_as_the_history(declare, tmp_pa
 
 
 @pytest.mark.parametrize(("days", "is_overdue"), [(0, False), (1, True)])
-def test_check_and_admin_say_when_the_day_is_over(declare, admin_client, days, is_overdue):
+def test_check_and_admin_say_when_the_day_is_over(
+    update_raft_config, admin_client, days, is_overdue
+):
     today = dt.datetime.now(dt.timezone.utc).replace(hour=12)
-    declare(OLD=Setting(default=False, remove_after=today.date() - days * DAY))
+    update_raft_config(
+        SETTINGS={"OLD": Setting(default=False, remove_after=today.date() - days * DAY)}
+    )
     with time_machine.travel(today):
         assert [message.id for message in check_declarations()] == is_overdue * ["raft_config.W048"]
         for page in ("", "edit/?name=OLD"):
@@ -220,6 +228,6 @@ def test_check_and_admin_say_when_the_day_is_over(declare, admin_client, days, i
 
 
 @pytest.mark.parametrize("day", ["2030-01-31", BEGIN])
-def test_remove_after_must_be_a_day(declare, day):
-    declare(OLD=Setting(default=False, remove_after=day))
+def test_remove_after_must_be_a_day(update_raft_config, day):
+    update_raft_config(SETTINGS={"OLD": Setting(default=False, remove_after=day)})
     assert "such as date(2030, 1, 31)" in str(*schema.problems())

@@ -148,31 +148,34 @@ def test_replacement_for_a_call_without_a_request_ignores_the_visitor(site):
 # -- the move does not depend on a default
 
 
-def declare(settings, **defaults):
-    declarations = {name: Setting(default) for name, default in defaults.items()}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declarations}
+@pytest.fixture
+def declare(update_raft_config):
+    def declare(**defaults):
+        update_raft_config(SETTINGS={name: Setting(default) for name, default in defaults.items()})
+
+    return declare
 
 
 def write_code(*lines):
     Path("manage.py").write_text("\n".join(["import waffle, raft_config", *lines]))
 
 
-def test_imported_switches_keep_their_value_when_the_defaults_are_edited(site, settings):
+def test_imported_switches_keep_their_value_when_the_defaults_are_edited(site, declare):
     apps.get_model("waffle.Switch").objects.create(name="on", active=True)
     apps.get_model("waffle.Switch").objects.create(name="off", active=False)
-    declare(settings, ON=True, OFF=False)
+    declare(ON=True, OFF=False)
     assert run("import_waffle").lines[:2] == ["ON: true, as before", "OFF: false, as before"]
 
-    declare(settings, ON=False, OFF=True)
+    declare(ON=False, OFF=True)
 
     assert config.all() == {"ON": True, "OFF": False}
     assert run("import_waffle", "--overwrite").lines[-1] == "Nothing to copy"
 
 
-def test_import_replaces_an_unreadable_value_although_the_default_equals_the_switch(site, settings):
-    declare(settings, CLOSED="")
+def test_import_replaces_an_unreadable_value_although_the_default_equals_the_switch(site, declare):
+    declare(CLOSED="")
     config.CLOSED = "on Mondays"
-    declare(settings, CLOSED=False)
+    declare(CLOSED=False)
     apps.get_model("waffle.Switch").objects.create(name="closed", active=False)
 
     run("import_waffle", "--overwrite")
@@ -180,10 +183,10 @@ def test_import_replaces_an_unreadable_value_although_the_default_equals_the_swi
     assert config.source("CLOSED") == "cluster"
 
 
-def test_second_import_says_that_a_switch_has_changed_in_waffle(site, settings):
+def test_second_import_says_that_a_switch_has_changed_in_waffle(site, declare):
     switches = apps.get_model("waffle.Switch").objects
     switches.create(name="closed", active=False)
-    declare(settings, CLOSED=False, NEW=False)
+    declare(CLOSED=False, NEW=False)
     run("import_waffle")
     switches.update(active=True)
     switches.create(name="new", active=True)
@@ -213,10 +216,12 @@ def test_dry_run_lists_the_permissions_of_waffle_that_the_code_names(site):
 
 
 @pytest.mark.parametrize("kind_that_is_on", ["FLAG", "SWITCH"])
-def test_flag_without_a_row_keeps_the_answer_of_waffle(site, settings, rf, kind_that_is_on):
+def test_flag_without_a_row_keeps_the_answer_of_waffle(
+    site, settings, rf, kind_that_is_on, declare
+):
     setattr(settings, f"WAFFLE_{kind_that_is_on}_DEFAULT", True)
     settings.WAFFLE_CREATE_MISSING_SWITCHES = True
-    declare(settings, A=True, B=True, C=True)
+    declare(A=True, B=True, C=True)
     write_code(
         "waffle.flag_is_active(request, 'a')",
         "waffle.decorators.waffle_switch('!b')",
@@ -234,8 +239,8 @@ def test_flag_without_a_row_keeps_the_answer_of_waffle(site, settings, rf, kind_
     }
 
 
-def test_import_names_the_flags_for_which_it_cannot_find_the_answer(site, settings):
-    declare(settings, CONSTANT=True, MOVED=True, WRAPPED=False, SIZE=3, EDITED=True, OTHER=False)
+def test_import_names_the_flags_for_which_it_cannot_find_the_answer(site, declare):
+    declare(CONSTANT=True, MOVED=True, WRAPPED=False, SIZE=3, EDITED=True, OTHER=False)
     config.EDITED = False
     write_code(
         "waffle.switch_is_active(CONSTANT)",
@@ -249,9 +254,9 @@ def test_import_names_the_flags_for_which_it_cannot_find_the_answer(site, settin
     assert (ended.code, ended.lines[-1]) == (0, "Nothing to copy")
 
 
-def test_name_that_gets_two_answers_from_waffle_is_mentioned(site, settings):
+def test_name_that_gets_two_answers_from_waffle_is_mentioned(site, settings, declare):
     settings.WAFFLE_SWITCH_DEFAULT = True
-    declare(settings, BOTH=False, FOR_ALL=False)
+    declare(BOTH=False, FOR_ALL=False)
     site.Flag.objects.create(name="for-all", everyone=True)
     write_code(
         "waffle.switch_is_active('both'), waffle.flag_is_active(request, 'both')",
@@ -264,8 +269,8 @@ def test_name_that_gets_two_answers_from_waffle_is_mentioned(site, settings):
     assert re.findall(r"manage.py:(\d): waffle has .* only in another", output) == ["4", "5"]
 
 
-def test_switch_and_sample_that_are_read_as_such_are_not_mentioned(site, settings):
-    declare(settings, CLOSED=False, LOGGED=False, MOVED=False, SIZE=3)
+def test_switch_and_sample_that_are_read_as_such_are_not_mentioned(site, declare):
+    declare(CLOSED=False, LOGGED=False, MOVED=False, SIZE=3)
     apps.get_model("waffle.Switch").objects.create(name="closed", active=True)
     apps.get_model("waffle.Sample").objects.create(name="logged", percent=100)
     write_code(
@@ -280,8 +285,8 @@ def test_switch_and_sample_that_are_read_as_such_are_not_mentioned(site, setting
     assert "keep their default" not in output
 
 
-def test_flag_without_a_row_is_found_in_a_jinja_template(site, settings):
-    declare(settings, BETA=True)
+def test_flag_without_a_row_is_found_in_a_jinja_template(site, declare):
+    declare(BETA=True)
     write_code()
     Path("page.html").write_text("{% if waffle.flag('beta') or waffle.flag() %}")
     assert "page.html:1: the flag's name cannot be read" in run("import_waffle").out

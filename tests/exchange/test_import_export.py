@@ -171,14 +171,12 @@ def test_text_that_is_not_strict_json_is_refused(text):
 # -- files of other releases and nodes
 
 
-def redeclare(settings, **declared):
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {**SETTINGS, **declared}}
-
-
 @pytest.mark.parametrize("kind", ["email", "URL"])
-def test_own_export_changes_nothing_although_input_would_be_stored_differently(settings, kind):
+def test_own_export_changes_nothing_although_input_would_be_stored_differently(
+    update_raft_config, kind
+):
     propose({"SITE_NAME": ""})  # as 0.3.0 stored an emptied address
-    redeclare(settings, SITE_NAME=Setting(None, type=kind))
+    update_raft_config(SETTINGS={**SETTINGS, "SITE_NAME": Setting(None, type=kind)})
     exported = import_export.from_text(import_export.to_text(import_export.export()))
     assert import_export.plan_import(exported).unchanged == ("SITE_NAME",)
     assert import_export.plan_import({"SITE_NAME": ""}).values == {"SITE_NAME": None}
@@ -199,10 +197,10 @@ def test_former_name_is_exported_and_imported_as_the_present_one(update_raft_con
     assert import_export.plan_import(both).values == {"PAGE_SIZE": 2}
 
 
-def test_import_leaves_out_settings_from_the_environment(settings, monkeypatch):
+def test_import_leaves_out_settings_from_the_environment(update_raft_config, monkeypatch):
     propose({"SITE_NAME": "Deli"})
     monkeypatch.setenv("SHOP_SITE_NAME", "Bar")
-    redeclare(settings, SITE_NAME=Setting("Shop", env="SHOP_SITE_NAME"))
+    update_raft_config(SETTINGS={**SETTINGS, "SITE_NAME": Setting("Shop", env="SHOP_SITE_NAME")})
     plan = import_export.plan_import(file_of(SITE_NAME=("text", "Pub"), MAX_ITEMS=("int", 30)))
     assert (plan.values, plan.from_environment) == ({"MAX_ITEMS": 30}, ("SITE_NAME",))
     assert import_export.plan_import(file_of(), prune=True).is_empty

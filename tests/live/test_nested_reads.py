@@ -24,11 +24,11 @@ READS = {
 
 
 @pytest.fixture
-def site(settings, tmp_path, monkeypatch):
+def site(set_raft_config, tmp_path, monkeypatch):
     monkeypatch.setattr(visitors, "_logged", OngoingProblems())
     declared = {name: Setting(default=False) for name in "ABCDEF"}
     keys = {"SETTINGS": declared, "VERSION_FILE": str(tmp_path / "version")}
-    return lambda **more: setattr(settings, "RAFT_CONFIG", keys | more)
+    return lambda **more: set_raft_config(keys, **more)
 
 
 def on_for(**conditions):

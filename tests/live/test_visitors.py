@@ -26,11 +26,9 @@ from ..support.single_node import store
 
 
 @pytest.fixture(autouse=True)
-def site(settings, set_raft_config, tmp_path):
-    """Adds keys to RAFT_CONFIG."""
+def site(set_raft_config, tmp_path):
     declared = {"FEE": Setting(5), "SIZE": Setting(1)}
     set_raft_config(SETTINGS=declared, VERSION_FILE=str(tmp_path / "version"))
-    return lambda **keys: setattr(settings, "RAFT_CONFIG", settings.RAFT_CONFIG | keys)
 
 
 def request_of(**attributes):
@@ -47,8 +45,8 @@ def holds(condition, request=None, **known):
 # -- attributes
 
 
-def test_translated_attribute_is_compared_as_its_text(site):
-    site(CONTEXT=lambda _request: {"plan": None})
+def test_translated_attribute_is_compared_as_its_text(update_raft_config):
+    update_raft_config(CONTEXT=lambda _request: {"plan": None})
     assert Visitor(None, plan=gettext_lazy("Monday")).attribute("plan").__class__ is str
 
 
@@ -109,10 +107,12 @@ def test_same_visitor_gets_another_value_after_the_language_is_switched():
     [("superuser", False, True), ("tier", False, True), ("superuser", True, False)],
 )
 def test_attribute_of_a_user_who_is_only_named_is_logged_as_unknown(
-    site, caplog, attribute, has_request, is_logged
+    update_raft_config, caplog, attribute, has_request, is_logged
 ):
     name = f"FEE_{uuid4().hex}"  # each warning is logged only once
-    site(SETTINGS={name: Setting(0)}, USER_CONTEXT=lambda user: {"tier": user.tier} if user else {})
+    update_raft_config(
+        SETTINGS={name: Setting(0)}, USER_CONTEXT=lambda user: {"tier": user.tier} if user else {}
+    )
     request = request_of() if has_request else None
     with override_config(**{name: Conditional(0, {attribute: 1})}):
         assert config.context(request, user="ada")[name] == 0
@@ -144,8 +144,8 @@ def test_site_is_that_of_the_sites_app_if_it_knows_one(site_model):
         assert holds("site is shop.example")
 
 
-def test_attribute_that_is_added_to_a_request_is_noticed(site):
-    site(CONTEXT=lambda request: {"plan": getattr(request, "data", {}).get("plan")})
+def test_attribute_that_is_added_to_a_request_is_noticed(update_raft_config):
+    update_raft_config(CONTEXT=lambda request: {"plan": getattr(request, "data", {}).get("plan")})
     request = request_of(data={})
     with override_config(FEE=Conditional(0, {"plan is pro": 1})), visiting(Visitor(request)):
         before = config.FEE
@@ -155,8 +155,10 @@ def test_attribute_that_is_added_to_a_request_is_noticed(site):
         assert (before, added, config.FEE) == (0, 1, 0)
 
 
-def test_value_that_is_changed_in_the_session_is_noticed(site):
-    site(CONTEXT=lambda request: {"plan": getattr(request, "session", {}).get("plan")})
+def test_value_that_is_changed_in_the_session_is_noticed(update_raft_config):
+    update_raft_config(
+        CONTEXT=lambda request: {"plan": getattr(request, "session", {}).get("plan")}
+    )
     request = request_of(session=SessionStore(), kind=User)
     request.session["plan"] = "free"
     with override_config(FEE=Conditional(0, {"plan is pro": 1})), visiting(Visitor(request)):
@@ -166,10 +168,10 @@ def test_value_that_is_changed_in_the_session_is_noticed(site):
 
 
 @pytest.mark.django_db
-def test_attributes_of_users_are_known_before_there_is_a_user(site):
-    site(USER_CONTEXT=lambda user: {"email": user.email})
+def test_attributes_of_users_are_known_before_there_is_a_user(update_raft_config):
+    update_raft_config(USER_CONTEXT=lambda user: {"email": user.email})
     assert "email" in attribute_names()
-    site(USER_CONTEXT=lambda user: {"plan": user.profile.plan})
+    update_raft_config(USER_CONTEXT=lambda user: {"plan": user.profile.plan})
     assert attribute_names() is None
 
 
@@ -193,9 +195,9 @@ def test_name_in_the_wrong_case_gets_the_right_one():
     assert "no method" not in str(raised.value)
 
 
-def test_setting_that_is_declared_after_a_version_was_pinned_has_its_default(site):
+def test_setting_that_is_declared_after_a_version_was_pinned_has_its_default(update_raft_config):
     with config.pinned():
-        site(SETTINGS={"NEW": Setting(7)})
+        update_raft_config(SETTINGS={"NEW": Setting(7)})
         assert config["NEW"] == 7
 
 
@@ -207,8 +209,8 @@ def reasons(rules, *known, user=None):
     return [found.reason, *(verdict.reason for verdict in found.verdicts), *found.assumed]
 
 
-def test_share_of_an_attribute_is_explained_with_that_attribute(site):
-    site(CONTEXT=lambda _request: {"team": None})
+def test_share_of_an_attribute_is_explained_with_that_attribute(update_raft_config):
+    update_raft_config(CONTEXT=lambda _request: {"team": None})
     assert reasons({"50 % of team": 1}) == [
         "Cannot tell: 1 if “50 % of team” holds for this visitor; else 0",
         "add team=… to find out",
@@ -217,7 +219,7 @@ def test_share_of_an_attribute_is_explained_with_that_attribute(site):
         "condition “100 % of team”",
         "the team of this visitor is at 52 %, within 100 %",
     ]
-    site(CONTEXT=None, USER_CONTEXT=None)
+    update_raft_config(CONTEXT=None, USER_CONTEXT=None)
     assert reasons({"50 % of team": 1}) == ["no condition holds", "this visitor has no team"]
 
 
@@ -237,8 +239,8 @@ def test_share_with_the_value_of_everybody_else_leaves_no_doubt():
     ]
 
 
-def test_node_is_assumed_with_its_whole_name(site):
-    site(NODE_ID="web1")
+def test_node_is_assumed_with_its_whole_name(update_raft_config):
+    update_raft_config(NODE_ID="web1")
     assert reasons({"node is web1": 1}) == [
         "condition “node is web1”",
         "it holds for this visitor",
@@ -267,17 +269,17 @@ def test_attribute_needs_a_name_and_a_value(text):
 
 
 @pytest.mark.usefixtures("node")
-def test_default_is_explained_with_the_stored_value_that_cannot_be_read(site):
+def test_default_is_explained_with_the_stored_value_that_cannot_be_read(update_raft_config):
     store(FEE=6)
-    site(SETTINGS={"FEE": Setting(default=False)})
+    update_raft_config(SETTINGS={"FEE": Setting(default=False)})
     assert explain("FEE", Visitor(None)).reason == (
         "The default applies, because the value was stored as 'int', which cannot be read as bool."
     )
 
 
-def test_visitor_keeps_a_value_until_the_user_changes(site):
+def test_visitor_keeps_a_value_until_the_user_changes(update_raft_config):
     plans = ["pro"]
-    site(CONTEXT=lambda _request: {"plan": plans[-1]})
+    update_raft_config(CONTEXT=lambda _request: {"plan": plans[-1]})
     request = request_of(user=User(username="ada"))
     with override_config(FEE=Conditional(0, {"staff": 2, "plan is pro": 1})):
         for_ada = config.context(request)

@@ -144,7 +144,7 @@ def test_choices_need_choices():
     ],
 )
 def test_default_decides_how_the_value_of_a_form_field_is_stored(
-    field, default, kind, given, value, set_raft_config
+    set_raft_config, *, field, default, kind, given, value
 ):
     set_raft_config(SETTINGS={"A": Setting(default, type=field)})
     setting = declared()["A"]

@@ -25,15 +25,13 @@ from ..live.test_conditional import respond
 
 
 @pytest.fixture(autouse=True)
-def site(settings, set_raft_config, tmp_path, transactional_db):
-    """Adds keys to RAFT_CONFIG."""
+def site(set_raft_config, tmp_path, transactional_db):
     set_raft_config(
         NODE_ID="b",
         SETTINGS={"FLAG": Setting(default=False)},
         CONTEXT=lambda _request: dict.fromkeys(("plan", "orders", "tenant")),
         VERSION_FILE=str(tmp_path / "version"),
     )
-    return lambda **keys: setattr(settings, "RAFT_CONFIG", settings.RAFT_CONFIG | keys)
 
 
 @pytest.fixture(autouse=True)
@@ -130,8 +128,8 @@ def test_no_uuid_looks_like_a_pattern():
 
 
 @pytest.mark.parametrize("noon", [dt.time(12), "12:00", lambda: dt.time(12)])
-def test_hour_without_a_colon_gets_a_warning_with_the_time_of_day(site, noon):
-    site(CONTEXT=lambda _request: {"time": noon})
+def test_hour_without_a_colon_gets_a_warning_with_the_time_of_day(update_raft_config, noon):
+    update_raft_config(CONTEXT=lambda _request: {"time": noon})
     meant = {"after 9": "after 09:00", "before 17.30": "before 17:30"}
     for typed, suggestion in meant.items():
         (warning,) = warnings_about(flag(f"time {typed}"))
@@ -156,20 +154,24 @@ def test_hour_without_a_colon_gets_a_warning_with_the_time_of_day(site, noon):
         (lambda: 1 / 0, "after 9", False),
     ],
 )
-def test_operand_of_another_type_gets_a_warning(site, example, comparison, is_doubtful):
-    site(CONTEXT=lambda _request: {"x": example})
+def test_operand_of_another_type_gets_a_warning(
+    update_raft_config, example, comparison, is_doubtful
+):
+    update_raft_config(CONTEXT=lambda _request: {"x": example})
     warnings = warnings_about(flag(f"x {comparison}"))
     assert ["cannot be compared" in warning for warning in warnings] == [True] * is_doubtful
 
 
-def test_conditions_are_still_checked_if_the_context_needs_a_real_visitor(site):
-    site(CONTEXT=lambda request: {"joined": request.tenant.joined})
+def test_conditions_are_still_checked_if_the_context_needs_a_real_visitor(update_raft_config):
+    update_raft_config(CONTEXT=lambda request: {"joined": request.tenant.joined})
     warnings = warnings_about(flag("joined after 2025-07-31"))
     assert any("also holds during that day" in warning for warning in warnings)
 
 
-def test_after_a_day_gets_a_warning_unless_the_attribute_is_a_date(site):
-    site(USER_CONTEXT=lambda user: {"joined": user.date_joined, "day": user.date_joined.date()})
+def test_after_a_day_gets_a_warning_unless_the_attribute_is_a_date(update_raft_config):
+    update_raft_config(
+        USER_CONTEXT=lambda user: {"joined": user.date_joined, "day": user.date_joined.date()}
+    )
     assert warnings_about(flag("joined after 2025-07-31")) == [
         (
             "“joined after 2025-07-31” also holds during that day if joined has a time of day. "
@@ -275,17 +277,17 @@ def test_explanation_names_what_it_has_assumed():
     assert explain("FLAG", described_visitor("", ["language=fr", "staff=no"])).assumed == ()
 
 
-def test_explanation_says_when_the_conditions_fail(site, ada):
+def test_explanation_says_when_the_conditions_fail(update_raft_config, ada):
     config.FLAG = flag("plan is pro")
-    site(USER_CONTEXT=lambda user: user.missing)
+    update_raft_config(USER_CONTEXT=lambda user: user.missing)
     assert "cannot be evaluated" in str(explain("FLAG", described_visitor("ada", [])))
 
 
 # -- named users
 
 
-def test_attributes_of_a_user_are_the_same_with_and_without_a_request(site, ada):
-    site(CONTEXT=None, USER_CONTEXT=lambda user: {"plan": lambda: user.last_name})
+def test_attributes_of_a_user_are_the_same_with_and_without_a_request(update_raft_config, ada):
+    update_raft_config(CONTEXT=None, USER_CONTEXT=lambda user: {"plan": lambda: user.last_name})
     config.FLAG = flag("plan is not pro")
     assert config.context(user=ada).FLAG is False
     assert respond(lambda: config.FLAG, ada).content == b"False"
@@ -341,7 +343,7 @@ def test_argument_that_is_no_user_is_an_error(ada):
 # -- nodes
 
 
-def test_node_is_a_canary_also_outside_requests(site):
+def test_node_is_a_canary_also_outside_requests():
     config.FLAG = Conditional(
         value=False, when={"not staff and 5 % of plan": False, "node is b": True}
     )
@@ -352,8 +354,8 @@ def test_node_is_a_canary_also_outside_requests(site):
     assert config.FLAG is False
 
 
-def test_projects_own_attribute_node_keeps_its_meaning(site):
-    site(CONTEXT=lambda _request: {"node": "leaf"})
+def test_projects_own_attribute_node_keeps_its_meaning(update_raft_config):
+    update_raft_config(CONTEXT=lambda _request: {"node": "leaf"})
     config.FLAG = flag("node is not b")
     assert respond(lambda: config.FLAG).content == b"True"
     assert config.FLAG is False
@@ -402,8 +404,8 @@ def test_text_that_only_resembles_a_mistake_gets_no_suggestion():
     assert {text: warnings_about(flag(text)) for text in texts} == {text: [] for text in texts}
 
 
-def test_built_in_attributes_offer_only_what_makes_sense_for_them(site):
-    site(CONTEXT=lambda _request: {"node": "its own"})
+def test_built_in_attributes_offer_only_what_makes_sense_for_them(update_raft_config):
+    update_raft_config(CONTEXT=lambda _request: {"node": "its own"})
     offered = {one.name: one for one in attributes()}
     assert offered["staff"].operators == ("", "not")
     assert "starts with" in offered["user"].operators
@@ -411,10 +413,10 @@ def test_built_in_attributes_offer_only_what_makes_sense_for_them(site):
     assert "at least" in offered["node"].operators
 
 
-def test_only_built_in_attributes_are_known_if_the_context_needs_a_real_request(site):
-    site(CONTEXT=None)
+def test_only_built_in_attributes_are_known_if_the_context_needs_a_real_request(update_raft_config):
+    update_raft_config(CONTEXT=None)
     built_in = [attribute.name for attribute in attributes()]
-    site(CONTEXT=lambda request: {"orders": request.customer.orders})
+    update_raft_config(CONTEXT=lambda request: {"orders": request.customer.orders})
     condition = flag("orders at least 2")
 
     assert [attribute.name for attribute in attributes()] == built_in
