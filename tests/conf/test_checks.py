@@ -236,8 +236,12 @@ def test_without_cryptography_a_secret_is_refused(ids, monkeypatch):
     assert ids({**CLUSTER, "SETTINGS": A_SECRET, "ENCRYPTION_KEYS": [KEY]}) == ["E019"]
 
 
-def test_raft_config_as_a_whole_may_be_wrong(ids):
-    assert ids(["NODE_ID"]) == ["E001"]
+def test_raft_config_as_a_whole_may_be_wrong(settings, database):
+    settings.RAFT_CONFIG = ["NODE_ID"]
+    (message,) = run_checks(tags=["raft_config"], databases=[])
+    assert message.id == "raft_config.E001"
+    assert "must be a dict" in message.msg
+    assert message.hint.strip()
 
 
 def test_every_wrong_setting_is_reported(set_raft_config, ids):
