@@ -7,12 +7,13 @@ x-environment: &environment
 
 x-node: &node
   image: registry.example.com/shop:1.0
+  # Without threads, a few changes at once leave no worker for the messages between the nodes.
   command:
     - sh
     - -c
     - >-
       python manage.py migrate --database raft_config &&
-      exec python -m gunicorn mysite.wsgi --bind 0.0.0.0:8000 --workers 2
+      exec python -m gunicorn mysite.wsgi --bind 0.0.0.0:8000 --workers 2 --threads 20
   restart: unless-stopped
   # Also the first request, with which a web process begins to drive its node.
   healthcheck:

@@ -81,7 +81,8 @@ spec:
       containers:
         - name: web
           image: *image
-          command: [python, -m, gunicorn, mysite.wsgi, --bind, "0.0.0.0:8000", --workers, "2"]
+          # Without threads, a few changes at once leave no worker for the messages between the nodes.
+          command: [python, -m, gunicorn, mysite.wsgi, --bind, "0.0.0.0:8000", --workers, "2", --threads, "20"]
           env: *environment
           volumeMounts: *volumes
           ports:
