@@ -1,5 +1,7 @@
 """What the pages say of the cluster, from answers that a test gives and from real ones."""
 
+import socket
+import threading
 from dataclasses import replace
 from datetime import timezone
 
@@ -23,6 +25,7 @@ from raft_config.exceptions import (
     PeerUnavailableError,
     PeerUnreachableError,
 )
+from raft_config.transport.client import transport_for
 
 from ..support.peers import GENERATION, append, elect, eventually, facts, from_peer
 
@@ -531,9 +534,28 @@ def test_why_a_node_does_not_answer_decides_what_is_advised(node, monkeypatch, e
     assert found.nodes[1].refuses is isinstance(error, PeerRejectedError)
 
 
-def test_peer_that_hangs_holds_the_page_up_for_a_second_at_most(node, monkeypatch):
-    import threading  # noqa: PLC0415 - for this test alone
+def test_peer_whose_name_is_still_being_looked_up_is_not_called_reachable(node, monkeypatch):
+    let_go = threading.Event()
 
+    def hang(*_):
+        let_go.wait(20)
+        raise socket.gaierror(socket.EAI_AGAIN, "Temporary failure in name resolution")
+
+    elect(node)
+    monkeypatch.setattr(socket, "getaddrinfo", hang)
+    monkeypatch.setattr(node.transport, "call", transport_for(node.config).call)
+    calls = survey.begin_survey(node, survey.PAGE_SECONDS)
+    early = survey.collect(calls, 0.0)
+    let_go.set()
+    final = survey.collect(calls)
+
+    (finding,) = composed(b=early["b"]).findings
+    assert finding.code == "node-silent"
+    assert finding.text == "Node b does not answer. There was no answer within 0.0 s."
+    assert codes(composed(b=final["b"])) == ["node-unreachable"]
+
+
+def test_peer_that_hangs_holds_the_page_up_for_a_second_at_most(node, monkeypatch):
     let_go = threading.Event()
 
     def hang(*_):

@@ -48,6 +48,8 @@ def check_member(observed: Observation, peer: MemberOverview, probes: Probes) ->
 def no_answer(observed: Observation, node_id: str, url: str, answer: PeerAnswer) -> Finding:
     if answer.refuses:
         kind = findings.NODE_REFUSES
+    elif answer.is_overdue:
+        kind = findings.NODE_OVERDUE
     elif answer.is_silent:
         kind = findings.NODE_SILENT
     else:

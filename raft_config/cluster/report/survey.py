@@ -16,7 +16,6 @@ from ...conf import ETCD
 from ...conf.translation import localized_message
 from ...exceptions import (
     MisdirectedError,
-    PeerSilentError,
     PeerUnavailableError,
     PeerUnreachableError,
     RaftConfigError,
@@ -28,6 +27,10 @@ from .facts import Facts, describe
 
 PAGE_SECONDS = 0.8
 REPEAT_SECONDS = 1.0
+
+
+class _OverdueError(PeerUnavailableError):
+    """The survey ended before the call did, which may still be looking up the member's name."""
 
 
 @dataclass(frozen=True)
@@ -45,6 +48,11 @@ class PeerAnswer:
         """Whether the member did not answer in time, but may be running."""
         is_unreachable = isinstance(self.error, PeerUnreachableError)
         return isinstance(self.error, PeerUnavailableError) and not is_unreachable
+
+    @property
+    def is_overdue(self) -> bool:
+        """Whether the member is silent, and it is not known whether a connection was made."""
+        return isinstance(self.error, _OverdueError)
 
     @property
     def refuses(self) -> bool:
@@ -117,7 +125,7 @@ def collect(
         try:
             if future not in done:
                 sentence = noop("There was no answer within %(seconds).1f s.")
-                raise PeerSilentError(sentence, seconds=seconds)
+                raise _OverdueError(sentence, seconds=seconds)
             answers[node_id] = future.result()
         except RaftConfigError as error:  # noqa: PERF203 - each node has an answer of its own
             answers[node_id] = PeerAnswer(error=error)

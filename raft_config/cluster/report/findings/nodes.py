@@ -33,8 +33,18 @@ NODE_SILENT: Final = error(
 )
 """The web server of that node is busy or failing: the reason is in its log. With `status 502` it is
 stopped, and only its proxy answers: start it. If other nodes get answers, check the firewall and
-the proxy in between. Do not remove the node: it catches up by itself.
+the proxy in between. `raft_status` and the cluster page wait less than a second. If they only say
+"Node … does not answer", the node may also be down, or the look-up of its name may hang. Do not
+remove the node: it catches up by itself.
 """
+NODE_OVERDUE: Final = replace(
+    NODE_SILENT,
+    text=noop("Node %(node)s does not answer. %(problem)s"),
+    remedy=noop(
+        "Check that its web server is running. `raft_doctor` on this node waits longer, and says "
+        "whether node %(node)s can be reached."
+    ),
+)
 NODE_REFUSES: Final = error(
     "node-refuses",
     noop("Messages between this node and node %(node)s are refused. %(problem)s"),
