@@ -33,6 +33,7 @@ from contextlib import nullcontext
 from dataclasses import asdict
 from typing import Any, Final, TypeVar
 
+from django.contrib.auth.decorators import login_not_required
 from django.http import HttpRequest, HttpResponse
 from django.http.request import HttpHeaders, UnreadablePostError
 from django.utils import translation
@@ -139,8 +140,9 @@ class RpcView(APIView):
 
     @classmethod
     def as_view(cls, **initkwargs: Any) -> Any:
-        """Exempt the view from ATOMIC_REQUESTS of every database; DRF exempts it from CSRF."""
-        return exempt_from_atomic_requests(super().as_view(**initkwargs))
+        """Exempt the view from logins and ATOMIC_REQUESTS; DRF exempts it from CSRF."""
+        view = login_not_required(super().as_view(**initkwargs))
+        return exempt_from_atomic_requests(view)
 
     def perform_authentication(self, _request: Request) -> None:
         """Do nothing: `post` verifies the signature, and DRF would load the project's user."""

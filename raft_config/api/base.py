@@ -14,6 +14,7 @@ from contextlib import AbstractContextManager, ExitStack
 from http import HTTPStatus
 from typing import Any, Final
 
+from django.contrib.auth.decorators import login_not_required
 from django.core.exceptions import ValidationError
 from django.http import Http404, HttpRequest
 from django.utils.cache import patch_vary_headers
@@ -83,7 +84,9 @@ class SettingsView(APIView):
 
     @classmethod
     def as_view(cls, **initkwargs: Any) -> Any:
-        return exempt_from_atomic_requests(super().as_view(**initkwargs))
+        # LoginRequiredMiddleware knows no tokens, and DRF exempts its views only since 3.16.
+        view = login_not_required(super().as_view(**initkwargs))
+        return exempt_from_atomic_requests(view)
 
     @hides_secrets
     def dispatch(self, request: HttpRequest, *args: Any, **kwargs: Any) -> Any:

@@ -8,9 +8,12 @@ from unittest.mock import Mock
 from uuid import UUID
 
 import pytest
+from django.contrib.auth.middleware import LoginRequiredMiddleware
+from django.contrib.auth.models import AnonymousUser
 from django.db import OperationalError
 
-from raft_config import config
+from raft_config import config, ofrep
+from raft_config.api import urls
 from raft_config.schema import Conditional, Setting
 from raft_config.testing import override_config
 
@@ -315,3 +318,13 @@ def test_renamed_setting_is_shown_and_planned_with_what_its_former_name_holds(
     file = {"format": 1, "settings": {"PAGE_SIZE": {"type": "int", "value": 40}}}
     (planned,) = api.post("import/?dry_run=true", file).data["changes"]
     assert planned["old"] == {"value": 30}
+
+
+@pytest.mark.parametrize("routes", [urls.urlpatterns, ofrep.urlpatterns], ids=["api", "ofrep"])
+def test_login_required_middleware_sends_no_client_to_the_login_page(routes, rf):
+    """A client with a token is anonymous until the view has authenticated it."""
+    request = rf.get("/")
+    request.user = AnonymousUser()
+    middleware = LoginRequiredMiddleware(Mock())
+    for route in routes:
+        assert middleware.process_view(request, route.callback, (), {}) is None, route
