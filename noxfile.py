@@ -36,7 +36,7 @@ PAIRS = [
 
 LEFT_OUT = (
     *("core", "simulation", "browser", "e2e", "project/test_typing.py"),
-    *("attacks/test_server.py", "faults", "hosts", "power"),
+    *("attacks/test_server.py", "containers", "faults", "hosts", "power"),
     # These need further drivers, and Debian's uWSGI, which is built for Debian's Python.
     *("process/test_promises.py", "process/test_same_site.py", "process/test_servers.py"),
     # It collects every test, so it needs all of requirements-dev.txt.

@@ -33,8 +33,11 @@ jobs:
       image: debian:12
       # Tests leave orphans to be reaped. tests/settings.py wants more than 1 GiB free in /dev/shm.
       # Those of a full or read-only disk mount a small one, which Docker forbids by default.
-      # The part hosts also makes network namespaces.
-      options: --init --shm-size=4g --cap-add SYS_ADMIN --cap-add NET_ADMIN --security-opt apparmor=unconfined
+      # The part hosts also makes network namespaces. The part containers runs a Docker daemon, which
+      # needs the cgroups, and a folder that is not on an overlay.
+      options: >-
+        --init --shm-size=4g --cap-add SYS_ADMIN --cap-add NET_ADMIN --security-opt apparmor=unconfined
+        ${{ matrix.part == 'containers' && '--privileged --cgroupns=host --volume /var/tmp' || '' }}
     steps:
       - run: apt-get update -qq && apt-get install -y -qq bzip2 ca-certificates curl git procps
       - uses: actions/checkout@v5

@@ -1,4 +1,4 @@
-"""docs/deployment.md, run: a Procfile. See also test_examples.py."""
+"""docs/deployment.md, run: a Procfile. See also test_examples.py and tests/containers."""
 
 from __future__ import annotations
 

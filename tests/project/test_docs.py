@@ -62,7 +62,7 @@ RUN_BY_THEIR_OWN_TEST = {
     "docs/cli.md": ("cli/test_pages.py", 4),
     "docs/conditions.md": ("cli/test_pages.py", 6),
     "docs/constance.md": ("cli/test_moving.py", 5),
-    "docs/deployment.md": ("installed/test_deployment.py", 6),
+    "docs/deployment.md": ("installed/test_deployment.py", 9),
     "docs/etcd.md": ("etcd/test_page.py", 3),
     "docs/flag-recipes.md": ("integration/test_flag_recipes.py", 25),
     "docs/flagged-views.md": ("integration/test_recipes.py", 2),

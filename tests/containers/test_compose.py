@@ -1,0 +1,95 @@
+"""examples/Dockerfile and examples/compose.yaml on Docker, judged like the runs of tests/faults."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from tests.faults.registry import Fault
+from tests.faults.run import make_run
+from tests.faults.sessions import direct_session
+from tests.installed.site import ROOT
+
+from .daemon import Docker
+from .events import EVENTS
+from .services import EXAMPLE, Services, running
+from .writers import CHANGES, Load, make_changes
+
+pytestmark = [pytest.mark.e2e, pytest.mark.long]
+
+SYNC_WORKERS = {" --threads 20": ""}
+GUNICORN_FOR_PEERS = "python -m gunicorn mysite.wsgi --bind 0.0.0.0:9000 --workers 2"
+SECOND_WEB_SERVER = {
+    "a=http://a:8000/": "a=http://a:9000/",
+    "b=http://b:8000/": "b=http://b:9000/",
+    "c=http://c:8000/": "c=http://c:9000/",
+    "exec python": f"({GUNICORN_FOR_PEERS} &) && exec python",
+}
+
+
+def changed_example(folder: Path, replacements: dict[str, str]) -> Path:
+    text = EXAMPLE.read_text()
+    for old, new in replacements.items():
+        assert text.count(old) == 1
+        text = text.replace(old, new)
+    file = folder / EXAMPLE.name
+    file.write_text(text)
+    return file
+
+
+def require_all_saved_and_served(load: Load) -> None:
+    assert load.violations == []
+    assert load.statuses == {200: CHANGES}
+    assert load.pages_served > 0
+    assert load.pages_unanswered == 0
+
+
+def test_image_serves_its_static_files_and_does_not_run_as_root(services: Services) -> None:
+    user_id = services.compose("exec", "a", "python", "-c", "import os; print(os.getuid())")
+    assert user_id == "1000\n"
+    folder = ROOT / "raft_config/static"
+    script = min(folder.rglob("*.js"))
+    url = f"{services.site_url('a')}static/{script.relative_to(folder)}"
+    with direct_session(None) as session:
+        assert session.get(url, timeout=30).content == script.read_bytes()
+
+
+@pytest.mark.parametrize("event", EVENTS, ids=lambda event: event.name)
+def test_nothing_is_lost_and_all_agree_after(services: Services, event: Fault) -> None:
+    run = make_run(services, event)
+    assert not run.violations, str(run)  # pytest shortens any message that is not a string
+
+
+def test_only_a_container_that_accepts_connections_is_called_reachable(services: Services) -> None:
+    """The daemon has no name server to ask, so the look-up of a stopped container hangs."""
+    services.compose("pause", "b")
+    assert "Node b can be reached, but" in services.manage("a", "raft_doctor")
+    services.compose("unpause", "b")
+    services.compose("stop", "b")
+    assert "Node b does not answer." in services.manage("a", "raft_status")
+    assert "Node b cannot be reached." in services.manage("a", "raft_doctor")
+
+
+def test_fifty_writers_save_every_change(services: Services) -> None:
+    require_all_saved_and_served(make_changes(services, writers=50))
+
+
+def test_without_threads_changes_time_out_but_none_is_lost(docker: Docker, tmp_path: Path) -> None:
+    with running(docker, changed_example(tmp_path, SYNC_WORKERS), tmp_path) as services:
+        load = make_changes(services, writers=50)
+    assert load.statuses[504] > 0
+    assert load.violations == []
+
+
+def test_one_writer_needs_no_threads(docker: Docker, tmp_path: Path) -> None:
+    with running(docker, changed_example(tmp_path, SYNC_WORKERS), tmp_path) as services:
+        require_all_saved_and_served(make_changes(services, writers=1))
+
+
+def test_with_a_second_web_server_fifty_writers_need_no_threads(
+    docker: Docker, tmp_path: Path
+) -> None:
+    file = changed_example(tmp_path, SYNC_WORKERS | SECOND_WEB_SERVER)
+    with running(docker, file, tmp_path) as services:
+        require_all_saved_and_served(make_changes(services, writers=50))
