@@ -41,6 +41,7 @@ def docker(
     with isolated_network() as network, running_daemon(network) as started:
         import_base_image(started, folder / "wheels")
         build_image(started, folder / "project")
+        started.set_cpu_weight(processes=6)  # three nodes with two workers each
         yield started
 
 

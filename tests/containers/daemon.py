@@ -14,6 +14,9 @@ from tests.hosts.network import NAMESPACES, SWITCH, Network
 COMMAND_SECONDS = 600
 """Enough to build the image on a busy machine."""
 
+WEIGHT_OF_A_PROCESS = {"cpu.shares": 1024, "cpu.weight": 100}
+"""In version 1 and in version 2 of cgroups."""
+
 
 class Docker:
     """Calls the clients. Each call names this daemon's socket, so it cannot reach another one."""
@@ -47,6 +50,19 @@ class Docker:
         if check:
             assert ended.returncode == 0, f"{client} {words}\n{ended.stdout}"
         return ended.stdout
+
+    def set_cpu_weight(self, *, processes: int) -> None:
+        """On a busy machine, let the containers have as much CPU time as so many processes.
+
+        Their common cgroup counts as one process by default, which starves the nodes. That cgroup
+        exists once a container has run.
+        """
+        for folder, _, files in os.walk("/sys/fs/cgroup"):
+            if Path(folder).name != self.folder.name:
+                continue
+            for name, weight in WEIGHT_OF_A_PROCESS.items():
+                if name in files:
+                    Path(folder, name).write_text(str(processes * weight))
 
 
 @contextmanager

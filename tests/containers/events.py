@@ -125,7 +125,8 @@ def _require_progress(services: Services) -> None:
 EVENTS = [
     Fault("compose stop", leader_stopped),
     Fault("docker kill", leader_killed),
-    Fault("docker pause", leader_paused),
+    # After a long pause, gunicorn concludes that a worker hangs, and replaces it.
+    Fault("docker pause", leader_paused, excused=r"\ACRITICAL\] WORKER TIMEOUT"),
     Fault("compose run", one_off_containers),
     Fault("new containers", new_containers),
     Fault("swapped addresses", swapped_addresses),
