@@ -26,9 +26,9 @@ SELECT_INPUT = """row => {
 
 
 @pytest.fixture
-def ada(visit, declare, settings):
+def ada(visit, declare, update_raft_config):
     declare(PRESALE=Setting(default=False))
-    settings.RAFT_CONFIG = settings.RAFT_CONFIG | {"CONTEXT": lambda _request: {"customer": None}}
+    update_raft_config(CONTEXT=lambda _request: {"customer": None})
     return visit(permissions=["clipboard-read", "clipboard-write"])
 
 

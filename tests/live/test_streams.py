@@ -74,9 +74,7 @@ urlpatterns = [path(f"{view.__name__}/", view, name=view.__name__) for view in V
 @pytest.fixture(autouse=True)
 def _site(settings, set_raft_config, monkeypatch):
     settings.ROOT_URLCONF = __name__
-    settings.RAFT_CONFIG = {
-        "SETTINGS": {"BETA": Setting(default=False), "SITE_NAME": Setting("Shop")}
-    }
+    set_raft_config(SETTINGS={"BETA": Setting(default=False), "SITE_NAME": Setting("Shop")})
     monkeypatch.delenv("DJANGO_ALLOW_ASYNC_UNSAFE", raising=False)
     monkeypatch.setattr(hand_over, "BUSY_SECONDS", 30)
     monkeypatch.setattr(hand_over, "LOOKUP_SECONDS", 30)
