@@ -190,7 +190,7 @@ def test_edited_list_is_not_taken_for_one_that_is_added_or_removed_beside_it():
     assert summarize("FLAG", one, two) == "Added a, b: on; for c, d: removed e"
 
 
-def test_edit_of_a_long_list_writes_only_the_items_that_differ(settings):
+def test_edit_of_a_long_list_writes_only_the_items_that_differ(update_raft_config):
     setting = Setting([0])
     update_raft_config(SETTINGS={"IDS": setting})
     written = []

@@ -96,7 +96,9 @@ DATABASE_WITHOUT_TABLES: Final = error(
 )
 """The database says `no such table` or `relation … does not exist`, or it lacks a column since an
 upgrade. On MySQL a table may also have got another engine or collation. If the node had settings
-before and has none now, this is another database: check `DATABASES` first. Do not run `migrate`
+before and has none now, this is another database: check `DATABASES` first. If `migrate` has nothing
+to do after you have removed the router, see
+[Return to the default database](operations.md#return-to-the-default-database). Do not run `migrate`
 as root.
 """
 DATABASE_DAMAGED: Final = error(
