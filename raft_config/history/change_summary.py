@@ -254,8 +254,9 @@ class _Summarizer:
         for place, (before, after) in enumerate(zip(old.clauses, new.clauses, strict=True)):
             if _is_list_edit(before, after):
                 described[place] = after
-                # Name only this clause: another list of the rule may have the opposite effect.
-                who = self.style.mark(audience(Condition((after,)), MAX_EDITED_LIST))
+                # The edited list comes first: another one may have the opposite effect.
+                others = [clause for clause in new.clauses if clause is not after]
+                who = self.style.mark(audience(Condition((after, *others)), MAX_EDITED_LIST))
                 change = self._list_change(before.operands, after.operands)
                 yield _Statement(_("for %(who)s: %(change)s"), {"who": who, "change": change})
         if tuple(described) != new.clauses:

@@ -226,7 +226,9 @@ class SettingState:
         if self.conditional is None or self.value_text is None:
             return ""
         conditions = [condition for _text, condition, _value in self.conditional.rules]
-        if not any(map(has_long_list, conditions)) or len(self.in_words) <= length:
+        # If the values take most of the room, their beginning says more than a summary.
+        is_mostly_names = any(has_long_list(condition, length // 2) for condition in conditions)
+        if not is_mostly_names or len(self.in_words) <= length:
             return ""
         return without_isolation(written_text(self.name, self.value_text, brief, length))
 

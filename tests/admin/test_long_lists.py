@@ -46,9 +46,18 @@ def test_value_with_a_long_list_still_says_that_it_is_switched_off():
 @pytest.mark.parametrize(
     ("condition", "length", "words"),
     [
-        ("user is a, b, c, d", 35, "If user is a, b, c, d: 1. Else: 10."),
-        ("user is a, b, c, d", 34, "1 for a, b, c, d, else 10"),
-        ("user is a, b, c", 21, "If user is a, b, c: 1…"),
+        (
+            "user is annette, bernard, carlos, dora",
+            55,
+            "If user is annette, bernard, carlos, dora: 1. Else: 10.",
+        ),
+        (
+            "user is annette, bernard, carlos, dora",
+            54,
+            "1 for annette, bernard, carlos, dora, else 10",
+        ),
+        ("user is annette, bernard, carlos", 38, "If user is annette, bernard, carlos: 1…"),
+        ("user is a, b, c, d", 24, "If user is a, b, c, d: 1…"),
     ],
 )
 def test_only_a_list_that_does_not_fit_is_summarized(condition, length, words):

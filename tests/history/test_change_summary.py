@@ -160,13 +160,13 @@ def test_edit_of_a_list_has_the_same_words_for_each_attribute_and_length(start, 
         (
             "user is a, b and 5 %",
             "user is a and 9 %",
-            "For a: removed b; share 5 % → 9 % for a",
+            "For “user is a and 9 %”: removed b; share 5 % → 9 % for a",
         ),
         ("user is a, b and 5 %", "user is a, b and 9 %", "Share 5 % → 9 % for a, b"),
         (
             "site ends with .shop.example.com and user is not ann",
             "site ends with .shop.example.com and user is not ann, bob",
-            "For “user is not ann, bob”: added bob",
+            "For “user is not ann, bob and site ends with .shop.example.com”: added bob",
         ),
         ("5 % of site", "9 % of site", "Share 5 % of site → 9 % of site"),
         (

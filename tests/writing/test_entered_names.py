@@ -50,7 +50,7 @@ def test_value_that_looks_like_a_list_gets_a_suggestion_that_is_accepted(typed, 
         'contains ",5,"',
         r'contains "\"admin\""',
         'is "9,5", "1234,50", "1.234,56", "1,234.56", "2,500", "100,000", "1,000,000", "9,99 €"',
-        'is "iPhone14,2", "1,234,567", "3,1416", "Doe,John", "Acme,Inc."',
+        'is "iPhone14,2", "1,234,567", "3,1416", "Müller,Hans", "Acme,Inc."',
         'is "Main Street 5, 3000 Bern"',
         'is "cn=ann,dc=example"',
         'is ","',
@@ -79,7 +79,8 @@ def test_warning_about_a_long_list_quotes_only_the_mistake(position, excerpt):
     meant = excerpt.format("7001, 7002")
     assert warning == (
         f"“customer is {typed}” compares with the text “7001,7002”. "
-        f"Did you mean “customer is {meant}”?"
+        f"Did you mean “customer is {meant}”? "
+        "This is only a part of the list, so keep its other values."
     )
 
 
@@ -88,3 +89,4 @@ def test_warning_about_a_long_pasted_row_is_cut():
     (warning,) = warnings(f"customer is {row}")
     assert "Did you mean “customer is abo0, abo1, " in warning
     assert "abo200" not in warning
+    assert warning.endswith("so keep its other values.")

@@ -18,8 +18,6 @@ _NUMBER: Final = r"""(?x)\D*(
 _ID: Final = r"(?=.*[\d@])[\w.:/@+#-]+"
 """A word with a digit, or a mail address."""
 _WORDS_WITHOUT_SPACES: Final = r"[\w.-]+(,[\w.-]+)+"
-_FULL_NAME: Final = r"[A-Z][a-z][^,]*,[A-Z][^,]*"
-"""Doe,John or Acme,Inc."""
 _QUOTES: Final = "\"'“”„‘’‚«»`"  # noqa: RUF001 - typographic quotes
 _QUOTED_ITEM: Final = rf"(?:^|,)\s*[{_QUOTES}]((?:[^{_QUOTES}]|\b'\b)+)[{_QUOTES}]\s*(?=,|$)"
 
@@ -57,7 +55,8 @@ def _split_cell(cell: str) -> list[str]:
     if cell.startswith(",") or cell.endswith(","):
         return cell.split(",")
     if re.fullmatch(_WORDS_WITHOUT_SPACES, cell):
-        is_one_value = re.fullmatch(_NUMBER, cell) or re.fullmatch(_FULL_NAME, cell)
+        is_full_name = cell.count(",") == 1 and cell.istitle()  # Doe,John
+        is_one_value = re.fullmatch(_NUMBER, cell) or is_full_name
         return [cell] if is_one_value else cell.split(",")
     return [cell]
 

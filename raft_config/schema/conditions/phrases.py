@@ -72,8 +72,10 @@ def short_list(
     return f"{named}, … {count}"
 
 
-def has_long_list(condition: Condition) -> bool:
-    return any(len(clause.operands) > MAX_NAMED for clause in condition.clauses)
+def has_long_list(condition: Condition, length: int) -> bool:
+    """Whether it has a list of many names that takes more than `length` characters."""
+    lists = (clause.operands for clause in condition.clauses if len(clause.operands) > MAX_NAMED)
+    return any(len(", ".join(names)) > length for names in lists)
 
 
 def _name_in_sentence(name: str) -> str:

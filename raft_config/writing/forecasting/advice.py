@@ -44,7 +44,7 @@ from ...schema.text import parse_decimal
 from .type_warnings import type_warnings
 
 MAX_WARNINGS: Final = 20
-MAX_QUOTED_OPERANDS: Final = 20
+MAX_QUOTED_OPERANDS: Final = 50
 """Of a longer list, a warning quotes only the part that it is about."""
 MAX_QUOTED_CHARACTERS: Final = 1000
 _USERS_PER_QUERY: Final = 500
@@ -166,18 +166,28 @@ def _operand_warnings(clause: Clause, known: Mapping[str, Mapping[str, str]]) ->
         excerpt = _excerpt(clause, position)
         meant = guess_intended_condition(excerpt, operand)
         if meant or is_pattern(operand):
-            forms = _(
-                "There are no patterns or ranges. Use “starts with”, “ends with”, “contains”, “at "
-                "least” and “at most”, or a network like 10.0.0.0/8."
-            )
-            text = _("“%(condition)s” compares with the text “%(text)s”.")
-            advice = _hint(_cut(meant)) or f" {forms}"
-            yield text % {"condition": _cut(str(excerpt)), "text": _cut(operand)} + advice
+            yield _literal_text_warning(excerpt, operand, meant, is_excerpt=excerpt != clause)
             return
         if is_listed and clause.operator in EQUALITIES:
             text = _("“%(text)s” is not a known %(attribute)s on this node.")
             closest = _closest_choice(clause.attribute, operand, choices)
             yield text % {"text": operand, "attribute": clause.attribute} + _hint(closest)
+
+
+def _literal_text_warning(clause: Clause, operand: str, meant: str, *, is_excerpt: bool) -> str:
+    text = _("“%(condition)s” compares with the text “%(text)s”.")
+    text %= {"condition": _cut(str(clause)), "text": _cut(operand)}
+    if not meant:
+        forms = _(
+            "There are no patterns or ranges. Use “starts with”, “ends with”, “contains”, “at "
+            "least” and “at most”, or a network like 10.0.0.0/8."
+        )
+        return f"{text} {forms}"
+    suggestion = _cut(meant)
+    text += _hint(suggestion)
+    if is_excerpt or suggestion != meant:
+        text += " " + _("This is only a part of the list, so keep its other values.")
+    return text
 
 
 def _excerpt(clause: Clause, position: int) -> Clause:
