@@ -102,7 +102,7 @@ def test_list_outlasts_a_search_and_a_look_at_other_attributes_and_comparisons(
         ada.page.get_by_label("Comparison").select_option(comparison)
     for attribute in ("staff", "language", "company"):
         ada.page.get_by_label("Attribute").select_option(attribute)
-    ada.page.get_by_text("(30 in all)").click()
+    ada.page.locator(".raft-long-list").get_by_text("(30 in all)").click()
     ada.page.get_by_label("Find a value").fill("nobody")
     assert "No value was found." in ada.text()
     ada.press("Save")
