@@ -60,6 +60,7 @@ def ignore(_envelope: Envelope) -> None:
 def make_node(on_post: Callable[[Envelope], None] = ignore) -> RaftNode:
     """The node of the configuration in force."""
     config, clock = get_config(), Clock()
+    clock.rate = 0.0  # otherwise a leader steps down whenever the machine pauses
     node = RaftNode(config, OwnServer(), clock=clock, monotonic=clock, jitter=lambda: 0.5)
     node.dispatcher = Desk(node, on_post)
     node.latest._sleep = lambda _state: node.dispatcher.answer()  # nobody else brings news
