@@ -177,6 +177,17 @@ def test_switch_that_comes_with_a_new_value_is_summarized(before, after):
     assert coming_step(name, off_text(old, old), new).needs_summary
 
 
+def test_cell_of_a_switched_off_setting_leaves_out_the_value_that_is_kept():
+    name, served, kept = Difference.of_values("LIMIT", 10, 77)
+    step = coming_step(name, kept, off_text(kept, served))
+
+    _old, (new,) = step.cells
+
+    assert "77" in step.new
+    assert "10" in new.text
+    assert "77" not in new.text
+
+
 def test_builder_offers_several_inputs_only_for_comparisons_with_a_list(rf):
     groups = vocabulary(rf.get("/"))["vocabulary"]["operatorGroups"]
     assert "is one of" in groups["lists"]

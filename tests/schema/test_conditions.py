@@ -350,6 +350,7 @@ SUBSCRIBERS = ", ".join(f"abo{number:04}" for number in range(5000))
     ("text", "who"),
     [
         ("user is a, b, c, d, e", "a, b, c, d, e"),
+        ("plan is a and staff and 5 % and age is 7", "“plan is a and staff and 5 % and age is 7”"),
         ("user is SUBSCRIBERS", "abo0000, abo0001, abo0002, … (5,000 in all)"),
         ("plan is not SUBSCRIBERS", "“plan is not abo0000, abo0001, abo0002, … (5,000 in all)”"),
         (

@@ -28,6 +28,7 @@ def test_names_are_stored_as_meant_or_reported(way, comparison):
         ('is "9,5", "2001, 2002", Acme (UK)', 'is "9,5", 2001, 2002, Acme (UK)'),
         ('starts with "801,802"', "starts with 801, 802"),
         ("ends with .ch\t.de", "ends with .ch, .de"),
+        ("ends with .ch\t\t.de", "ends with .ch, .de"),  # an empty ending would match everybody
         ('is one of ann, ", bob"', "is one of ann, bob"),
         ('is one of "ann,", bob', "is one of ann, bob"),
         ("""is "ann, 'Doe, John', bob" """, 'is ann, "Doe, John", bob'),
