@@ -17,7 +17,11 @@ import time
 from collections.abc import Callable
 from itertools import pairwise
 
+from .nodes import wait_for
+
 DRIVERS = ("raft_node", "raft_tick", "celery")
+MIN_TICKS = 2
+"""A wait lies between two ticks."""
 
 
 def main() -> None:
@@ -61,9 +65,7 @@ def measure(driver: str, seconds: float) -> None:
         return tick(node)
 
     RaftNode.tick = noted  # type: ignore[method-assign]
-    reporter = threading.Timer(seconds, report, (driver, ticks))
-    reporter.daemon = True
-    reporter.start()
+    threading.Thread(target=report_and_exit, args=(driver, ticks, seconds), daemon=True).start()
     run_driver(driver)()
 
 
@@ -80,6 +82,18 @@ def run_driver(driver: str) -> Callable[[], None]:
     return lambda: app.worker_main(options)
 
 
+def report_and_exit(driver: str, ticks: list[float], seconds: float) -> None:
+    """Count the seconds once the driver ticks. Then end the process, as a driver never does."""
+    try:
+        wait_for(lambda: len(ticks) >= MIN_TICKS)
+    except TimeoutError:
+        print(f"{driver} does not tick.", file=sys.__stdout__, flush=True)
+        os._exit(1)
+    time.sleep(seconds)
+    report(driver, ticks)
+    os._exit(0)
+
+
 def report(driver: str, ticks: list[float]) -> None:
     """One row; waits in milliseconds beyond the interval, processor as a share of one core."""
     from raft_config.conf import get_config  # noqa: PLC0415 - needs Django set up
@@ -94,7 +108,6 @@ def report(driver: str, ticks: list[float]) -> None:
         file=sys.__stdout__,  # Celery has taken the other one
         flush=True,
     )
-    os._exit(0)
 
 
 if __name__ == "__main__":

@@ -18,7 +18,7 @@ SHORT_RUNS = (
     "regions",
     "request --rounds 2 --requests 2",
     "start --starts 1",
-    "ticks --seconds 3",
+    "ticks --seconds 0.01",  # less than any driver needs to start
     "writes --rounds 2 --writes 2",
 )
 
