@@ -198,6 +198,7 @@ class Worker:
         return reply.message
 
     def _heartbeat(self, term: int, leader: str) -> None:
+        self.node.clock.skipped += 0.3  # at the same time as the last one, it would write nothing
         state = self.node.state
         last = (state.last_log_index, state.last_log_term)
         self._receive(messages.AppendEntries(term, *last, (), state.commit_index), leader)
