@@ -128,13 +128,25 @@ class Judge:
             self.promises.take(line)
 
     def _points(self) -> list[int]:
-        """Half of them right after a promise, the others anywhere."""
+        """Half of them right after a promise, the others anywhere; and more after a fault."""
         said = [(at, self._line(record)) for at, record in enumerate(self.records)]
         promises = [at for at, line in said if line and not line.startswith('{"event"')]
         half = self.options.cuts // 2
         points = self.dice.choices(promises, k=half)
         points += self.dice.choices(range(len(said)), k=self.options.cuts - half)
+        points += self._promises_after_faults()
         return sorted(points)
+
+    def _promises_after_faults(self) -> Iterator[int]:
+        """The first acknowledged entry after each fault of the disk. It is the most at risk."""
+        is_after_fault = False
+        for at, record in enumerate(self.records):
+            line = self._line(record)
+            if line.startswith('{"fault"'):
+                is_after_fault = True
+            elif is_after_fault and line.startswith('{"stored"'):
+                is_after_fault = False
+                yield at
 
     def _cut(self) -> None:
         cut = Cut(self.dice, self.disk.now)

@@ -45,9 +45,9 @@ def test_a_planted_bug_is_seen_on_sqlite(mutant):
 
 
 def test_a_flush_that_fails_unseen_is_seen_to_lose_something():
-    """About one run in four has a cut at such a moment."""
+    """Most runs have a cut at such a moment."""
     options = {"cuts": 60, "checkpoint_pages": 40, "failing": 0.2, "mutant": "trust_every_flush"}
-    assert any(Experiment(seed, **options).run()["problems"] for seed in range(1, 16))
+    assert any(Experiment(seed, **options).run()["problems"] for seed in range(1, 5))
 
 
 @NEEDS_POSTGRES
