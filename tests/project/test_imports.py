@@ -238,3 +238,24 @@ def test_each_hook_is_registered_with_a_function():
     assert {
         name for name, path in _hooks._paths.items() if callable(import_string(path))
     } == declared
+
+
+RECORD_IMPORTS = """
+begun = []
+sys.addaudithook(lambda event, facts: event == "import" and begun.append(facts[0]))
+"""
+CHECK_FIRST_IMPORT = """
+first = next((name for name in begun if name.startswith("raft_config.conf")), None)
+assert first not in ("raft_config.conf.isolation", "raft_config.conf.loader"), first
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["config", "replicate", "report_failure", "middleware", "urls"])
+def test_conf_is_imported_before_the_modules_that_it_imports(tmp_path, name):
+    """`runserver` loads the URLs in one thread, while its checks import `conf` in another.
+
+    Python locks a module before its package, so the opposite order can end in a deadlock.
+    """
+    program = f"{START}{RECORD_IMPORTS}from raft_config import {name}{CHECK_FIRST_IMPORT}"
+    assert "raft_config.conf" in modules_of(program, tmp_path)
