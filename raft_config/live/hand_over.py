@@ -36,7 +36,7 @@ from ..compat import (
     has_own_sync_thread,
     missing_asgiref_names,
 )
-from ..conf import isolation
+from ..conf.isolation import connection_belongs_to_test, waits_longer
 from ..conf.problem_log import OngoingProblems
 from ..process.connections import has_pool, own_connection, own_connections
 from ..process.threads import Call, has_green_threads, start_thread, wait
@@ -122,9 +122,7 @@ class Lookups:
     def _may_use_sync_thread(self) -> bool:
         if self._last_turn is not None and not self._last_turn.is_set():
             return False
-        return (
-            self._in_request or isolation.connection_belongs_to_test()
-        ) and has_own_sync_thread()
+        return (self._in_request or connection_belongs_to_test()) and has_own_sync_thread()
 
     def _in_sync_thread(self, function: Callable[[], Result]) -> Result:
         call = Call(_sparing_connections(self._streams)(function))
@@ -144,7 +142,7 @@ class Lookups:
             except RuntimeError as error:  # the sync thread has ended, or runs this very loop
                 raise _ThreadUnavailableError from error
             # No other thread sees a test's data, and a test must pass on a slow machine too.
-            wait(call.done, LOOKUP_SECONDS if isolation.waits_longer() else BUSY_SECONDS)
+            wait(call.done, LOOKUP_SECONDS if waits_longer() else BUSY_SECONDS)
             if claim.acquire(blocking=False):
                 raise _ThreadUnavailableError
             return self._wait_for(call)

@@ -21,7 +21,7 @@ from random import SystemRandom
 from typing import Any, Final, TypeVar
 
 from ..compat import driver_of, has_failed
-from ..conf import isolation
+from ..conf.isolation import connection_belongs_to_test
 from ..storage.vendors import vendor_class
 from .connections import close, in_place, is_stock, new_connection
 from .forks import fork_gate
@@ -68,7 +68,7 @@ class PollConnection:
         vendor = vendor_class(self._django)(self._django)
         login_seconds = self._log_in()
         # A test's database is dropped at its end.
-        if vendor.is_file or isolation.connection_belongs_to_test():
+        if vendor.is_file or connection_belongs_to_test():
             return
         is_direct = not vendor.is_behind_pooler()
         self._is_worth_keeping = is_direct or login_seconds > SLOW_LOGIN_SECONDS

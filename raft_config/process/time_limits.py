@@ -29,7 +29,7 @@ from typing import Any, Final, TypeVar
 from django.db import OperationalError, close_old_connections, connections
 
 from ..compat import keep_connection
-from ..conf import isolation
+from ..conf.isolation import connection_belongs_to_test
 from ..storage.local.files import is_in_memory
 from .connections import has_pool, own_connections
 from .forks import on_fork
@@ -179,11 +179,7 @@ class TimeLimits:
 def needs_callers_connection(alias: str) -> bool:
     """Whether another connection would see other rows, or wait for the caller's transaction."""
     connection = connections[alias]
-    return (
-        connection.in_atomic_block
-        or is_in_memory(connection)
-        or isolation.connection_belongs_to_test()
-    )
+    return connection.in_atomic_block or is_in_memory(connection) or connection_belongs_to_test()
 
 
 @contextmanager

@@ -16,7 +16,7 @@ from django.db import DEFAULT_DB_ALIAS, connections
 from django.db import Error as DatabaseFailure
 from django.db.models import Max
 
-from ..conf import isolation
+from ..conf.isolation import may_open_other_databases
 from ..models import Change, PlanRecord
 from .local.files import database_file
 from .rebuild import has_changes
@@ -60,12 +60,7 @@ def _former_tables(alias: str) -> Iterator[list[str]]:
     vendor = vendor_class(connection)
     # A project's test may be forbidden to query it, and SQLite would create a missing file.
     is_missing = vendor.is_file and not Path(database_file(FORMER_ALIAS)).exists()
-    if (
-        alias == FORMER_ALIAS
-        or vendor is Vendor
-        or is_missing
-        or not isolation.may_open_other_databases()
-    ):
+    if alias == FORMER_ALIAS or vendor is Vendor or is_missing or not may_open_other_databases():
         yield []
         return
     was_open = connection.connection is not None
