@@ -14,7 +14,7 @@ from rest_framework.request import Request
 
 from ..compat import django_request
 from ..conf.translation import localized_message
-from ..exchange.file_formats import MAX_IMPORT_BYTES
+from ..exchange import file_formats
 from ..schema import SchemaError
 from ..schema.strict_json import parse_json
 from .problems import Problem
@@ -46,7 +46,7 @@ class StrictJSONParser(BaseParser):
 class FileParser(StrictJSONParser):
     """Has the same size limit as the command line."""
 
-    max_bytes = MAX_IMPORT_BYTES
+    max_bytes = file_formats.MAX_IMPORT_BYTES
 
 
 def parse_body(request: Request) -> Any:

@@ -9,9 +9,23 @@ Validation that needs the database, the network or another app is in `checks`. S
 on as they are: `schema.declared()` turns them into `Setting` objects.
 """
 
-from .loader import apps_of_tenants, get_config, given_keys, notice_tests, problems
-from .options import ENGINES, ETCD, KEYS, EtcdOptions, FieldSpec, PeersProvider, RaftConfig, name_of
-from .parsers import MAKE_KEY, close_match, did_you_mean, url_problem
+from typing import TYPE_CHECKING
+
+from .._lazy import exports
+
+if TYPE_CHECKING:
+    from .loader import apps_of_tenants, get_config, given_keys, notice_tests, problems
+    from .options import (
+        ENGINES,
+        ETCD,
+        KEYS,
+        EtcdOptions,
+        FieldSpec,
+        PeersProvider,
+        RaftConfig,
+        name_of,
+    )
+    from .parsers import MAKE_KEY, close_match, did_you_mean, url_problem
 
 __all__ = [
     "ENGINES",
@@ -32,3 +46,23 @@ __all__ = [
     "problems",
     "url_problem",
 ]
+
+_NAMES = {
+    ".loader": ["apps_of_tenants", "get_config", "given_keys", "notice_tests", "problems"],
+    ".options": [
+        "ENGINES",
+        "ETCD",
+        "KEYS",
+        "EtcdOptions",
+        "FieldSpec",
+        "PeersProvider",
+        "RaftConfig",
+        "name_of",
+    ],
+    ".parsers": ["MAKE_KEY", "close_match", "did_you_mean", "url_problem"],
+}
+
+# Lazy, because Python locks a module before its package. If this file imported its modules, two
+# threads could deadlock: one that begins with `conf`, and one that begins with `conf.isolation`.
+if not TYPE_CHECKING:
+    __getattr__ = exports(__name__, _NAMES, submodules=True, cache=True)

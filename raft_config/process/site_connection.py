@@ -8,7 +8,7 @@ from typing import Protocol, TypeVar
 from django.core.exceptions import SynchronousOnlyOperation
 from django.db import connections
 
-from ..conf import isolation
+from ..conf.isolation import connection_belongs_to_test
 from ..storage.local.files import is_in_memory
 from ..storage.vendors import vendor_class
 
@@ -47,11 +47,7 @@ def run_here(
     connection = connections[alias]
     is_allowed = may_use_server or vendor_class(connection).is_file
     is_open = connection.connection is not None
-    if not (
-        (is_allowed and is_open)
-        or is_in_memory(connection)
-        or isolation.connection_belongs_to_test()
-    ):
+    if not ((is_allowed and is_open) or is_in_memory(connection) or connection_belongs_to_test()):
         raise NeedsPollerError
     if connection.in_atomic_block and not locks_out_poller(alias):
         raise NeedsPollerError

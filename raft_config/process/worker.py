@@ -9,7 +9,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Final
 
-from ..conf import isolation
+from ..conf.isolation import may_work_in_background
 from ..conf.problem_log import OngoingProblems
 from ..exceptions import ConfigurationError
 from .forks import is_about_to_fork
@@ -55,7 +55,7 @@ class Worker:
     def start(self, delay_seconds: float = 0.0) -> None:
         """Start the thread, unless it is already running."""
         with self._lock:
-            if self.is_running or not isolation.may_work_in_background() or is_about_to_fork():
+            if self.is_running or not may_work_in_background() or is_about_to_fork():
                 return
             self._thread_token = token = object()
         try:
@@ -105,7 +105,7 @@ class Worker:
             if self._thread_token is not token:
                 return False
             # The thread may have been started before the tests, by a module that imports wsgi.py.
-            if not isolation.may_work_in_background() or not (self.jobs or self._is_needed()):
+            if not may_work_in_background() or not (self.jobs or self._is_needed()):
                 self._thread_token = None
             return self._thread_token is token
 

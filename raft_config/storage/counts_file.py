@@ -16,7 +16,7 @@ from typing import Final
 from django.db import OperationalError, connections, transaction
 from django.db.backends.sqlite3.base import DatabaseWrapper
 
-from ..conf import isolation
+from ..conf.isolation import may_open_other_databases
 from ..models import RolloutCounts
 from .database_entry import LOCK_TIMEOUT_SECONDS
 from .local.files import create_shared, database_file, is_in_memory
@@ -34,7 +34,7 @@ def database_of_counts(alias: str, *, for_writing: bool) -> Iterator[str]:
     """Yield the alias under which the node's counts are stored. Only a writer creates the file."""
     vendor = vendor_of(alias)
     is_file = isinstance(vendor, SQLite) and not is_in_memory(vendor.connection)
-    if alias == ALIAS or not is_file or not isolation.may_open_other_databases():
+    if alias == ALIAS or not is_file or not may_open_other_databases():
         yield alias
         return
     path = Path(f"{database_file(alias)}-counts")

@@ -21,7 +21,7 @@ from django.db import connections
 from django.db.backends.base.base import BaseDatabaseWrapper
 from django.db.models import Model
 
-from ..conf import isolation
+from ..conf.isolation import refuse_real_database
 from ..state_machine import ROLLOUTS, SEAL, Value, is_internal
 from .vendors import Parameters, Row, Vendor, vendor_class
 
@@ -190,7 +190,7 @@ _WITH_NODE = f"""UNION ALL SELECT '', "incarnation", "last_applied", "values_has
 
 def _reader(alias: str) -> Vendor:
     apps.check_models_ready()  # a stored value must not become part of a model, and of migrations
-    isolation.refuse_real_database(alias)
+    refuse_real_database(alias)
     return vendor_of(alias)
 
 

@@ -18,7 +18,7 @@ from asgiref.sync import sync_to_async
 from django.db import Error as DatabaseFailure
 
 from ..compat import is_called_by_mock
-from ..conf import isolation
+from ..conf.isolation import assignments_end_with_test
 from ..exceptions import StaleReadError
 from ..history.watcher import watcher
 from ..live.cache import latest, on_load, reads_reflect
@@ -239,7 +239,7 @@ class DeclaredConfig(Reader):
             if is_called_by_mock():
                 _module("..live.assignments").patch(name, value)
                 return
-            if isolation.assignments_end_with_test():
+            if assignments_end_with_test():
                 is_assigned = _module("..live.assignments").assign(name, value)
                 if is_assigned:
                     return

@@ -68,7 +68,8 @@ def modules_of(program: str, folder: Path) -> set[str]:
     environment = {
         variable: os.environ[variable] for variable in os.environ if "DJANGO" not in variable
     }
-    found = subprocess.run(command, env=environment, check=True, capture_output=True, text=True)  # noqa: S603
+    found = subprocess.run(command, env=environment, check=False, capture_output=True, text=True)  # noqa: S603
+    assert found.returncode == 0, found.stderr
     return set(found.stdout.split())
 
 
@@ -244,18 +245,40 @@ RECORD_IMPORTS = """
 begun = []
 sys.addaudithook(lambda event, facts: event == "import" and begun.append(facts[0]))
 """
-CHECK_FIRST_IMPORT = """
-first = next((name for name in begun if name.startswith("raft_config.conf")), None)
-assert first not in ("raft_config.conf.isolation", "raft_config.conf.loader"), first
+CHECK_IMPORTS = """
+ours = [name for name in begun if name.startswith("raft_config.") and name in sys.modules]
+assert ours, "no import was recorded"
+begun_twice = {name for name in ours if ours.count(name) > 1}
+assert not begun_twice, begun_twice
 """
+FIRST_IMPORTS = (
+    "from raft_config import config",
+    "from raft_config import replicate",
+    "from raft_config import report_failure",
+    "import raft_config.admin.cluster.page",
+    "import raft_config.admin.history.page",
+    "import raft_config.admin.settings.page",
+    "import raft_config.api.urls",
+    "import raft_config.context_processors",
+    "import raft_config.flags",
+    "import raft_config.mail",
+    "import raft_config.middleware",
+    "import raft_config.ofrep",
+    "import raft_config.tasks",
+    "import raft_config.templatetags.raft_config",
+    "import raft_config.urls",
+    "from django.core.checks import run_checks; run_checks()",
+)
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", ["config", "replicate", "report_failure", "middleware", "urls"])
-def test_conf_is_imported_before_the_modules_that_it_imports(tmp_path, name):
-    """`runserver` loads the URLs in one thread, while its checks import `conf` in another.
+@pytest.mark.parametrize("statement", FIRST_IMPORTS)
+def test_no_module_is_begun_before_a_package_that_imports_it(tmp_path, statement):
+    """`runserver` loads the URLs in one thread, while it runs the checks in another.
 
-    Python locks a module before its package, so the opposite order can end in a deadlock.
+    Python locks a module before its package. So if the package imports that module, which is then
+    begun twice, a second thread that begins with the package can end in a deadlock.
+    To repair it, write `from package import module`, or make the package's exports lazy.
     """
-    program = f"{START}{RECORD_IMPORTS}from raft_config import {name}{CHECK_FIRST_IMPORT}"
+    program = f"{START}{RECORD_IMPORTS}{statement}{CHECK_IMPORTS}"
     assert "raft_config.conf" in modules_of(program, tmp_path)
