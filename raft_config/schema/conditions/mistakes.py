@@ -32,10 +32,13 @@ _ADDRESS_RANGE: Final = r"^\d+(\.\d+){3} ?[-/] ?\d"
 _PATTERN: Final = rf"{_REGEX}|\*|^%.|^(like|matching|regex|between) |{_ADDRESS_RANGE}"
 _RANGE: Final = r"(?:between |from )(\S+?) ?(?:-|\.\.| to ) ?(\S+)|(\d+) ?(?:\.\.| to ) ?(\d+)"
 
+_PLAIN_VALUE: Final = re.compile(r"\d+|\w+(-\w+)+|\w[\w.+-]*@[\w.-]+")
+"""An id, a slug or UUID, or an email address. No guess applies to these."""
+
 
 def guess_intended_condition(clause: Clause, operand: str) -> str:
     """Return the condition that was probably meant, or "" if the operand looks like a value."""
-    if operand.isdecimal():  # fast path: long lists are mostly ids
+    if _PLAIN_VALUE.fullmatch(operand):  # fast path for a long list
         return ""
     guesses: list[Callable[[Clause, str], Clause | Condition | None]]
     guesses = [_as_pattern, _as_several_values]
