@@ -6,7 +6,8 @@ import pytest
 
 from raft_config.cluster.report import consistency_check, status
 from raft_config.cluster.report.consistency_check import ConsistencyCheck, compare_hashes
-from raft_config.core.events import Remove
+from raft_config.cluster.report.survey import collect
+from raft_config.core.events import AddLearner, Remove
 from raft_config.models import Event, Node
 from raft_config.state_machine import Value
 from raft_config.storage.state_machine import HASHES, hash_of
@@ -150,6 +151,39 @@ def test_driver_of_the_leader_asks_and_concludes_without_waiting(node):
     assert len(node.transport.calls) == asked, (
         f"again before {consistency_check.INTERVAL_SECONDS} s"
     )
+
+
+def check_with_unread_answers(node, differing):
+    """That of a web process, which has driven the node for a moment and then left it alone."""
+    index, own = node.storage.applied_hash()
+    for peer in "bc":
+        values_hash = own + 1 if peer == differing else own
+        node.transport.facts[peer] = {"last_applied": index, "values_hash": values_hash}
+    comparison = ConsistencyCheck()
+    comparison.run_if_due()
+    assert collect(comparison._under_way, 20)[differing].facts.values_hash != own
+    return comparison
+
+
+def test_old_answer_of_a_node_that_was_replaced_since_is_no_alarm(node):
+    comparison = check_with_unread_answers(node, differing="c")
+    node.change_members(Remove("c"), timeout_seconds=20)
+    node.change_members(AddLearner("c", "http://c.test/raft", "new database"), timeout_seconds=20)
+    comparison.run_if_due()
+    assert events() == []
+
+
+def test_change_of_the_members_does_not_delay_the_alarm_about_another_node(node, monkeypatch):
+    monkeypatch.setattr(consistency_check, "INTERVAL_SECONDS", 3600.0)
+    comparison = check_with_unread_answers(node, differing="b")
+    node.change_members(Remove("c"), timeout_seconds=20)
+    node.transport.facts["b"]["last_applied"] = node.state.last_applied
+
+    def found():
+        comparison.run_if_due()
+        return events()
+
+    assert eventually(found) == [("disagreement", "b")]
 
 
 def test_follower_compares_nothing(raft_settings):

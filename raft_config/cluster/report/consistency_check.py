@@ -27,6 +27,7 @@ from django.db import connections
 from django.utils import translation
 
 from ...conf import ETCD
+from ...core.configuration import Member
 from ...node.node import Node, get_node
 from ...process.threads import start_thread
 from ...storage.machines.digests import stored_digests, take_digests
@@ -55,6 +56,7 @@ class ConsistencyCheck:
         self._next_at = 0.0
         self._next_digests_at = 0.0
         self._before: dict[int, int] = {}
+        self._asked_members: tuple[Member, ...] = ()
         self._under_way: dict[str, Future[PeerAnswer]] = {}
 
     def run_if_due(self) -> None:
@@ -65,6 +67,7 @@ class ConsistencyCheck:
                 self._next_digests_at = math.inf
                 # In a thread: heartbeats must not wait for a snapshot.
                 start_thread("raft-digests", self._renew_digests, node)
+            self._drop_outdated_answers(node)
             if self._under_way:
                 if all(future.done() for future in self._under_way.values()):
                     answers = collect(self._under_way, 0.0)
@@ -74,7 +77,18 @@ class ConsistencyCheck:
                 self._next_at = time.monotonic() + INTERVAL_SECONDS
                 if _should_compare(node):
                     self._before = _own_hashes(node)
+                    self._asked_members = node.state.configuration.members
                     self._under_way = begin_survey(node, PAGE_SECONDS)
+
+    def _drop_outdated_answers(self, node: Node) -> None:
+        """Make a new query due if the members have changed since they were asked.
+
+        A web process drives only now and then, so it may read its answers much later. By then, a
+        damaged node may have been replaced, and its old answer would accuse the new node.
+        """
+        if self._under_way and node.state.configuration.members != self._asked_members:
+            self._under_way = {}
+            self._next_at = 0.0
 
     def _renew_digests(self, node: Node) -> None:
         begun_at = time.monotonic()
