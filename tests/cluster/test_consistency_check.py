@@ -195,6 +195,15 @@ def test_follower_compares_nothing(raft_settings):
         made.close()
 
 
+@pytest.mark.usefixtures("one_of_three")
+def test_follower_makes_no_query_until_the_next_check(monkeypatch, django_assert_num_queries):
+    monkeypatch.setattr(consistency_check, "INTERVAL_SECONDS", 3600.0)
+    comparison = ConsistencyCheck()
+    comparison.run_if_due()
+    with django_assert_num_queries(0):
+        comparison.run_if_due()
+
+
 def test_node_of_another_cluster_is_no_alarm(node):
     index, own = node.storage.applied_hash()
     compare_hashes(
