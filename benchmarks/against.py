@@ -1,5 +1,8 @@
 """This checkout beside an earlier commit: one node and three nodes of each, asked in turn.
 
+It times their writes and linearizable reads. With --site, it measures the processor time that a
+new project needs for a read, a page and its start instead.
+
 Two clusters of the same code can differ by 5 % for as long as they run, so several are started.
 """
 
@@ -19,6 +22,7 @@ from pathlib import Path
 
 from demo_site.processes import ROOT
 
+from . import site_costs
 from .beside.load import Client, per_second, times
 
 SERVE = """
@@ -55,13 +59,15 @@ def main() -> None:
     parser.add_argument("commit")
     parser.add_argument("--rounds", type=int, default=10, help="per start")
     parser.add_argument("--starts", type=int, default=6)
+    parser.add_argument("--site", action="store_true", help="measure a read, a page and the start")
     options = parser.parse_args()
+    measures = site_costs.measures_of if options.site else measures_of
     pairs = defaultdict[str, list[tuple[float, float]]](list)
     with tempfile.TemporaryDirectory(prefix="raft-config-bench-") as folder:
         archive = subprocess.check_output(["git", "archive", options.commit], cwd=ROOT)  # noqa: S603, S607
         subprocess.run(["tar", "x"], input=archive, cwd=folder, check=True)  # noqa: S607
         for _ in range(options.starts):
-            with measures_of(Path(folder)) as earlier, measures_of(ROOT) as present:
+            with measures(Path(folder)) as earlier, measures(ROOT) as present:
                 for name in present:
                     pairs[name] += in_turn(present[name], earlier[name], options.rounds)
     for name, found in pairs.items():

@@ -26,13 +26,13 @@ RAFT_CONFIG = {"SETTINGS": {"MAX_ITEMS": Setting(20, "How many items a page list
 class Project:
     """Its folder, and how Python is run there."""
 
-    def __init__(self, folder: Path) -> None:
+    def __init__(self, folder: Path, checkout: Path = ROOT) -> None:
         self.folder = folder
         # Modules are compiled once, as after `pip install`, or the compiler would be measured.
         left_out = ("DJANGO_SETTINGS_MODULE", "PYTHONDONTWRITEBYTECODE")
         self._environment = {
             **{name: value for name, value in os.environ.items() if name not in left_out},
-            "PYTHONPATH": os.pathsep.join(map(str, (folder, ROOT))),
+            "PYTHONPATH": os.pathsep.join(map(str, (folder, checkout))),
         }
 
     def start(self, settings: str, *words: str) -> subprocess.Popen[str]:
@@ -56,10 +56,10 @@ class Project:
 
 
 @contextmanager
-def new_project() -> Iterator[Project]:
-    """It is deleted after the block."""
+def new_project(checkout: Path = ROOT) -> Iterator[Project]:
+    """The project imports raft_config from that checkout. It is deleted after the block."""
     with tempfile.TemporaryDirectory(prefix="raft-config-bench-") as folder:
-        project = Project(Path(folder))
+        project = Project(Path(folder), checkout)
         project.run("", "-m", "django", "startproject", "mysite", ".")
         settings = project.folder / "mysite/settings.py"
         settings.write_text(settings.read_text() + PRODUCTION)

@@ -9,7 +9,7 @@ import argparse
 import json
 import statistics
 
-from .new_project import WITH_APP, WITHOUT, new_project
+from .new_project import WITH_APP, WITHOUT, Project, new_project
 
 PAGE = """
 from django.conf import settings
@@ -46,10 +46,7 @@ def main() -> None:
     parser.add_argument("--starts", type=int, default=15)
     options = parser.parse_args()
     with new_project() as project:
-        urls = project.folder / "mysite/urls.py"
-        urls.write_text(urls.read_text() + PAGE)
-        project.run(WITH_APP, "manage.py", "migrate")
-        project.run(WITH_APP, "manage.py", "raft_config", "set", "MAX_ITEMS=21")
+        prepare(project)
         _compiling, *pairs = [
             [json.loads(project.run(name, "-c", FIRST_PAGE)) for name in (WITHOUT, WITH_APP)]
             for _ in range(1 + options.starts)
@@ -57,6 +54,14 @@ def main() -> None:
     megabytes = statistics.median(with_app[0] - without[0] for without, with_app in pairs)
     ratio = statistics.median(with_app[1] / without[1] for without, with_app in pairs)
     print(f"up to the first page: {megabytes:.1f} MB more, {ratio:.2f} times the processor time")
+
+
+def prepare(project: Project) -> None:
+    """Add the page that FIRST_PAGE requests, and store the value that it expects."""
+    urls = project.folder / "mysite/urls.py"
+    urls.write_text(urls.read_text() + PAGE)
+    project.run(WITH_APP, "manage.py", "migrate")
+    project.run(WITH_APP, "manage.py", "raft_config", "set", "MAX_ITEMS=21")
 
 
 if __name__ == "__main__":

@@ -6,10 +6,13 @@ import sys
 
 import pytest
 
+from benchmarks.new_project import WITHOUT, new_project
+
 from ..support.demos import ROOT
 
 SHORT_RUNS = (
     "admin --saves 1",
+    "against HEAD --site --starts 1 --rounds 2",
     "catch_up --log 100 --settings 100",
     "conditions --rounds 1",
     "growth --log 100 --settings 100 --voters 3 --learners 1 --sites list --nodes 1 --changes 400",
@@ -33,3 +36,11 @@ def test_benchmark_prints_figures(words, monkeypatch):
     )
     assert (ended.returncode, "Traceback" in ended.stderr) == (0, False), ended.stderr
     assert re.search(r"[1-9]\d*\b", ended.stdout)
+
+
+def test_project_imports_the_given_checkout_instead_of_the_installed_package(tmp_path):
+    """Otherwise `benchmarks.against` would compare a version with itself."""
+    (tmp_path / "raft_config").mkdir()
+    (tmp_path / "raft_config/__init__.py").write_text("print('the other checkout')")
+    with new_project(tmp_path) as project:
+        assert project.run(WITHOUT, "-c", "import raft_config") == "the other checkout\n"
