@@ -19,7 +19,7 @@ from ..conf.problem_log import OngoingProblems
 from ..conf.targets import KINDS
 from ..exceptions import ConflictError
 from ..node.node import Node, get_node
-from ..process.connections import own_connection, own_connections
+from ..process.connections import ensure_own_connection, own_connections
 from ..process.forks import on_fork
 from ..process.refresher import refresher_of
 from ..process.threads import start_thread
@@ -153,7 +153,7 @@ class Sender:
                 self._poll_at = min(self._poll_at, now + delay_seconds)
             if now >= self._poll_at:
                 self._poll_at = now + POLL_AGAIN_SECONDS  # the retry time, in case this poll fails
-                with own_connection(node.config.database):
+                with ensure_own_connection(node.config.database):
                     wait_seconds = self._start_threads(node)
                     self._poll_at = now + wait_seconds + delay_seconds
 

@@ -55,6 +55,20 @@ def own_connection(alias: str) -> Iterator[None]:
 
 
 @contextmanager
+def ensure_own_connection(alias: str) -> Iterator[None]:
+    """Like `own_connection`, but keep this thread's connection if it is already one of ours.
+
+    A thread must not hold one of a pooler's slots while it waits for a second. If several
+    processes do that at once, they wait for each other, and the site gets no slot either.
+    """
+    if connections[alias] in _own:
+        yield
+    else:
+        with own_connection(alias):
+            yield
+
+
+@contextmanager
 def in_place(connection: BaseDatabaseWrapper) -> Iterator[None]:
     """Use this connection as the current thread's `connections[alias]` within the block."""
     alias = connection.alias

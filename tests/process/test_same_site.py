@@ -29,7 +29,9 @@ class SetUp(NamedTuple):
     entry: dict = {}  # noqa: RUF012 - never changed
     """What differs in DATABASES from Django's defaults."""
     pool_mode: str = ""
-    """That of a PgBouncer with a place for each worker."""
+    """That of a PgBouncer."""
+    pool_size: int = 2
+    """By default, PgBouncer has a place for each worker."""
     connect_seconds: float = 0.0
 
 
@@ -72,7 +74,9 @@ class Trial:
         else:
             site.server.sql(f"CREATE DATABASE {self.name}")
             site.network.connect_seconds = set_up.connect_seconds
-            port = site.start_pooler(set_up.pool_mode, 2) if set_up.pool_mode else site.network.port
+            port = site.network.port
+            if set_up.pool_mode:
+                port = site.start_pooler(set_up.pool_mode, set_up.pool_size)
             self.direct = site.server.entry() | {"NAME": self.name}
             self.entry = self.direct | {"PORT": port} | set_up.entry
         refusing = site.stack.enter_context(socket.socket())
@@ -142,3 +146,13 @@ def test_site_does_the_same_with_the_app(site, name):
     (outcome,) = map(json.loads, without["outcomes"])
     assert (outcome["error"], without["exit status"]) == ("", 0)
     assert trial.with_app() == without
+
+
+@pytest.mark.parametrize("driver", ["psycopg"])
+def test_process_that_drives_with_the_last_place_of_a_pooler_still_notifies(site):
+    """If it waited for a second place while it holds the first, no page would get one either."""
+    trial = Trial(site, SetUp(Command, pool_mode="session", pool_size=1))
+    process = trial.start(Command, trial.entry, SITE_HOOK=trial.hook)
+    process.do("config.set('SALE', True)")
+    assert process.do(f"drives_within({PATIENCE_SECONDS})")
+    eventually(lambda: process.said("log", "has not reached"))

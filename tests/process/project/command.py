@@ -5,7 +5,7 @@ import json
 import os
 import signal
 import sys
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, wait
 from datetime import datetime, timedelta, timezone
 
 import django
@@ -34,6 +34,20 @@ def soon():
 def roll_out(*words):
     call_command("raft_config", "rollout", "CART", *words, "--json", stdout=(out := io.StringIO()))
     return json.loads(out.getvalue())
+
+
+def drives_within(seconds):
+    """Drive the node once, as a web process does; return whether that has ended in time."""
+    from raft_config.background.driver import drive_briefly  # noqa: PLC0415 - as a web process
+    from raft_config.process.connections import own_connections  # noqa: PLC0415 - likewise
+
+    def drive():
+        with own_connections("default"):
+            drive_briefly()
+
+    driving = pool.submit(drive)
+    wait([driving], seconds)
+    return driving.done() and driving.exception() is None
 
 
 def freeze_while_locking():
