@@ -162,10 +162,11 @@ def test_etag_changes_only_with_what_the_caller_gets():
         ("{", 400, "PARSE_ERROR"),
         ("[]", 400, "INVALID_CONTEXT"),
         ('{"context": 5}', 400, "INVALID_CONTEXT"),
+        ('{"context": [10, 50]}', 400, "INVALID_CONTEXT"),
         ('{"context": {"targetingKey": 5}}', 400, "INVALID_CONTEXT"),
         (json.dumps({"context": {"plan": "a" * 20_000}}), 413, "GENERAL"),
     ],
-    ids=["no JSON", "list", "number", "key", "large"],
+    ids=["no JSON", "list", "number", "numbers", "key", "large"],
 )
 def test_wrong_request_gets_an_error_code(client, body, status, code):
     response = client.post(f"{FLAGS}/CHECKOUT", body, "application/json")

@@ -17,6 +17,7 @@ schemathesis = pytest.importorskip("schemathesis")
 pytestmark = pytest.mark.long
 
 EXAMPLES = int(os.environ.get("SCHEMATHESIS_EXAMPLES", "25"))
+LONG_POLL = "/api/settings/watch/"
 ENDLESS = "/api/settings/events/"
 """Answers 501 without ASGI."""
 
@@ -34,8 +35,14 @@ def operations():
 
 def sent(client, case):
     """The answer to a case, through Django's client."""
-    query = {name: value for name, value in (case.query or {}).items() if name != "timeout"}
-    url = f"{case.formatted_path}?{urlencode({**query, 'timeout': 0}, doseq=True)}"
+    query = dict(case.query or {})
+    if case.path == LONG_POLL:  # any other endpoint would refuse it before reading the body
+        query["timeout"] = 0
+    if str(query.get("at_least")).isdigit():  # it would wait for an index that never comes
+        query["at_least"] = 0
+    # A random name gets a 404, likewise before the body is read.
+    path = case.path.format(name="MAX_ITEMS") if "{name}" in case.path else case.formatted_path
+    url = f"{path}?{urlencode(query, doseq=True)}"
     headers = {
         f"HTTP_{name.upper().replace('-', '_')}": str(value)
         for name, value in (case.headers or {}).items()
