@@ -31,6 +31,8 @@ def inline_difference(parts: list[Part]) -> str:
 class HtmlStyle(Style):
     """Renders the summary of a change as HTML. Everything except a SafeString is escaped."""
 
+    quotes_words = False
+
     def fill(self, template: str, **facts: str) -> str:
         escaped = {key: conditional_escape(fact) for key, fact in facts.items()}
         return SafeString(conditional_escape(template) % escaped)

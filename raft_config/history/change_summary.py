@@ -14,7 +14,7 @@ from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import groupby
-from typing import Any, Final, NamedTuple
+from typing import Any, ClassVar, Final, NamedTuple
 
 from django.utils.safestring import SafeString
 from django.utils.text import capfirst
@@ -25,7 +25,8 @@ from ..live.rollout import Rollout
 from ..live.setting_state import SettingState, state_in
 from ..schema import MASK, Setting, display, shorten
 from ..schema.conditions import Clause, Condition
-from ..schema.conditions.phrases import audience, phrase, short_list
+from ..schema.conditions.conditional import quoted_operand
+from ..schema.conditions.phrases import audience, phrase, quoted_if_word, short_list
 from ..schema.differences import NEW, OLD, SAME, Part, difference, shortened
 from .comparison import MAX_SHORT, DisplayValue, Side, edited_rules, side_of
 
@@ -48,6 +49,8 @@ class Style:
     max_clauses: int = 10
     arrow: str = "→"
     marks_defaults: bool = True
+    quotes_words: ClassVar[bool] = True
+    """Whether added and removed names need quotes, because `mark` does not set them apart."""
 
     def fill(self, template: str, **facts: str) -> str:
         return template % facts
@@ -267,9 +270,10 @@ class _Summarizer:
         old_names = list(dict.fromkeys(old))
         new_names = list(dict.fromkeys(new))
         width = self.style.width
+        write = quoted_if_word if self.style.quotes_words else quoted_operand
         changes = []
         for template, kind, names in _added_and_removed(old_names, new_names):
-            listed = short_list(names, width, max_named=width)
+            listed = short_list(names, width, max_named=width, write=write)
             changes.append(self.style.fill(template, what=self.style.mark(listed, kind)))
         if not changes:
             return _("nothing added or removed")
@@ -334,8 +338,16 @@ class _Summarizer:
             return
         for template, kind, items in _added_and_removed(old.items, new.items):
             # Further items would be truncated anyway.
-            written = self.style.write(setting, items[: self.style.width])
+            written = self._write_items(setting, items[: self.style.width])
             yield _Statement(template, {"what": self.style.value(written, kind)})
+
+    def _write_items(self, setting: Setting[Any], items: list[Any]) -> str:
+        written = self.style.write(setting, items)
+        texts = [str(item) for item in items]
+        are_bare = written == ", ".join(texts)  # not masked, quoted, labelled or written as JSON
+        if are_bare and self.style.quotes_words:
+            return ", ".join(map(quoted_if_word, texts))
+        return written
 
     def _format_difference(self, old: str, new: str) -> str:
         if parts := _long_difference(old, new):

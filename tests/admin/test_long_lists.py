@@ -24,7 +24,7 @@ def test_message_after_save_and_history_name_what_was_added_and_removed(editor):
     config.set("LIMIT", Conditional(10, {CONDITION: 1}))
     editor.post(LIMIT, changed(editor.form(LIMIT), if__0=CONDITION.replace("abo007", "ben")))
     page = editor.text(LIST)
-    assert f"Saved: LIMIT: For {SHORT}: added ben and removed abo007." in page
+    assert f"Saved: LIMIT: For {SHORT}: added “ben” and removed abo007." in page
     assert SUMMARY in page
     assert "added ben and removed abo007" in editor.text("/admin/raft_config/change/")
 

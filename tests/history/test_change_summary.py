@@ -3,6 +3,7 @@
 from decimal import Decimal
 
 import pytest
+from django.conf.global_settings import LANGUAGES
 from django.utils.html import strip_tags
 
 from raft_config import Conditional, Setting, config, history, rollouts
@@ -87,7 +88,7 @@ def last(name):
             "SIZE",
             (20, {"user is ada": 1}),
             (20, {"user is one of ada, bob": 1}),
-            "For ada, bob: added bob",
+            "For ada, bob: added “bob”",
         ),
         (
             "SIZE",
@@ -99,7 +100,7 @@ def last(name):
             "SIZE",
             (20, {f"user is one of {USERS}": 1}),
             (20, {f"user is one of {USERS}, eve": 1}),
-            "For customer0, customer1, customer2, … (31 in all): added eve",
+            "For customer0, customer1, customer2, … (31 in all): added “eve”",
         ),
         (
             "FLAG",
@@ -131,7 +132,7 @@ def test_edit_of_a_rule_with_a_long_list_names_what_was_added_and_removed():
     old = stored("FLAG", (False, {f"user is one of 1, {ids}": True}))
     new = stored("FLAG", (False, {f'user is one of {ids}, "Doe, Jo"': True}))
     assert summarize("FLAG", old, new) == (
-        'For 2, 3, 4, … (499 in all): added "Doe, Jo" and removed 1'
+        "For 2, 3, 4, … (499 in all): added “Doe, Jo” and removed 1"
     )
 
 
@@ -160,13 +161,13 @@ def test_edit_of_a_list_has_the_same_words_for_each_attribute_and_length(start, 
         (
             "user is a, b and 5 %",
             "user is a and 9 %",
-            "For “user is a and 9 %”: removed b; share 5 % → 9 % for a",
+            "For “user is a and 9 %”: removed “b”; share 5 % → 9 % for a",
         ),
         ("user is a, b and 5 %", "user is a, b and 9 %", "Share 5 % → 9 % for a, b"),
         (
             "site ends with .shop.example.com and user is not ann",
             "site ends with .shop.example.com and user is not ann, bob",
-            "For “user is not ann, bob and site ends with .shop.example.com”: added bob",
+            "For “user is not ann, bob and site ends with .shop.example.com”: added “bob”",
         ),
         ("5 % of site", "9 % of site", "Share 5 % of site → 9 % of site"),
         (
@@ -183,11 +184,42 @@ def test_edit_of_a_list_claims_only_what_happened(old, new, sentence):
     assert edit_of_rule(old, new, Style(width=42)) == sentence
 
 
+def test_language_is_not_read_as_a_word_of_the_sentence():
+    old, new = "language is de, it", "language is de, es"
+    assert edit_of_rule(old, new).endswith(": added “es” and removed “it”")
+    assert "<del>it</del>" in edit_of_rule(old, new, HtmlStyle())
+
+
+@pytest.mark.parametrize(
+    ("name", "written"),
+    [
+        ("pt-br", "“pt-br”"),
+        ("Team 7", "“Team 7”"),
+        ('"9,5"', "“9,5”"),
+        ("17", "17"),
+        ("ann@example.org", "ann@example.org"),
+        ("example.org", "example.org"),
+    ],
+)
+def test_only_ids_addresses_and_domains_are_added_without_quotes(name, written):
+    assert edit_of_rule("site is a", f"site is a, {name}").endswith(f": added {written}")
+
+
+def test_item_of_a_list_is_not_read_as_a_word_of_the_sentence(update_raft_config):
+    setting = Setting(["de"])
+    update_raft_config(SETTINGS={"LANGUAGES": setting})
+    others = [code for code, _name in LANGUAGES if code not in ("es", "it")]
+    old = setting.encode([*others, "it"])
+    new = setting.encode([*others, "es"])
+    assert summarize("LANGUAGES", old, new) == "Added “es”; removed “it”"
+    assert "<del>it</del>" in summarize("LANGUAGES", old, new, HtmlStyle())
+
+
 def test_edited_list_is_not_taken_for_one_that_is_added_or_removed_beside_it():
     two = stored("FLAG", (False, {"user is a, b": True, "user is c, d": True}))
     one = stored("FLAG", (False, {"user is c, d, e": True}))
-    assert summarize("FLAG", two, one) == "For c, d, e: added e; removed a, b"
-    assert summarize("FLAG", one, two) == "Added a, b: on; for c, d: removed e"
+    assert summarize("FLAG", two, one) == "For c, d, e: added “e”; removed a, b"
+    assert summarize("FLAG", one, two) == "Added a, b: on; for c, d: removed “e”"
 
 
 def test_edit_of_a_long_list_writes_only_the_items_that_differ(update_raft_config):

@@ -6,6 +6,7 @@ admin's rule builder: “ann, bob, cyd, … (5,000 in all)”.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Sequence
 from typing import Final
 
@@ -76,6 +77,15 @@ def has_long_list(condition: Condition, length: int) -> bool:
     """Whether it has a list of many names that takes more than `length` characters."""
     lists = (clause.operands for clause in condition.clauses if len(clause.operands) > MAX_NAMED)
     return any(len(", ".join(names)) > length for names in lists)
+
+
+def quoted_if_word(name: str) -> str:
+    """Quote a name that could be read as a word of the sentence, such as the language “it”.
+
+    Ids, addresses and domains cannot, so they need no quotes.
+    """
+    is_id = re.search(r"[\d@.]", name) and not re.search(r"[\s,]", name)
+    return quoted_operand(name) if is_id else _("“%s”") % name
 
 
 def _name_in_sentence(name: str) -> str:
