@@ -75,6 +75,11 @@ def test_likely_mistakes_are_named_with_the_nearest_match():
         "plan is 2.x": "plan starts with 2.",
         "plan is one of CH DE": "plan is one of CH, DE",
         "plan is one of 1 2": "plan is one of 1, 2",
+        "plan ends with any of @a.com, @b.com": "plan ends with @a.com, @b.com",
+        "plan ends with any of @a.com": "plan ends with @a.com",
+        "plan starts with one of pro, team": "plan starts with pro, team",
+        "plan does not contain Any of: pro, team": "plan does not contain pro, team",
+        "plan is either of pro, team": "plan is pro, team",
         "plan is set": "plan has a value",
         "plan is not set": "plan has no value",
         "plan is NULL": "plan has no value",
@@ -118,6 +123,7 @@ def test_sound_conditions_get_no_warning():
     others = ("plan is over the top", "orders at least 2.10.1", "user ends with .ch", "10 %")
     others += ("plan is one of none, pro", "plan is 10.0.0.0/8", "plan contains @acme.com")
     others += ("plan is 50%", "plan starts with /shop/", "plan is 2025-01-01", "plan is 10-20")
+    others += ("plan ends with @a.com, @b.com", "plan contains unique, one of a kind")
     assert warnings_about(flag(*sound, *others)) == []
 
 
