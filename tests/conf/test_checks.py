@@ -1,5 +1,7 @@
 """Each system check, in both directions: silent where all is well, and an id where it is not."""
 
+import sqlite3
+from contextlib import closing
 from types import SimpleNamespace
 
 import pytest
@@ -491,6 +493,20 @@ def test_a_database_without_autocommit_is_refused(ids, database):
     assert ids() == ["E031"]
 
 
+@pytest.fixture
+def deployment_ids(set_raft_config, database, monkeypatch, tmp_path):
+    """Run `check --deploy`, by default with a SQLite that has the WAL-reset fault."""
+    monkeypatch.chdir(tmp_path)  # other deployment checks search the project's code
+
+    def found(sqlite_version=(3, 40, 1)):
+        set_raft_config(ALONE)
+        monkeypatch.setattr("sqlite3.sqlite_version_info", sqlite_version)
+        messages = run_checks(tags=["raft_config"], databases=[], include_deployment_checks=True)
+        return [message.id.removeprefix("raft_config.") for message in messages]
+
+    return found
+
+
 @pytest.mark.parametrize(
     ("version", "found"),
     [
@@ -498,14 +514,40 @@ def test_a_database_without_autocommit_is_refused(ids, database):
         *(((3, 50, 7), []), ((3, 51, 2), ["W035"]), ((3, 51, 3), []), ((3, 53, 0), [])),
     ],
 )
-def test_sqlite_with_the_wal_reset_fault_is_named_for_a_deployment(
-    set_raft_config, database, monkeypatch, tmp_path, *, version, found
+def test_sqlite_with_the_wal_reset_fault_is_named_for_a_deployment(deployment_ids, version, found):
+    assert deployment_ids(version) == found
+
+
+@pytest.mark.parametrize(
+    ("init_command", "mode_of_file", "found"),
+    [
+        ("", "DELETE", []),
+        ("", "WAL", ["W035"]),
+        ("PRAGMA journal_mode = wal", "DELETE", ["W035"]),
+        ("PRAGMA journal_mode = delete", "WAL", []),
+    ],
+)
+def test_wal_reset_fault_is_named_only_for_a_database_in_wal_mode(
+    deployment_ids, database, tmp_path, *, init_command, mode_of_file, found
 ):
-    monkeypatch.chdir(tmp_path)  # other deployment checks search the project's code
-    set_raft_config(ALONE)
-    monkeypatch.setattr("sqlite3.sqlite_version_info", version)
-    messages = run_checks(tags=["raft_config"], databases=[], include_deployment_checks=True)
-    assert [message.id.removeprefix("raft_config.") for message in messages] == found
+    path = tmp_path / "node.sqlite3"
+    with closing(sqlite3.connect(path)) as file:
+        file.executescript(f"PRAGMA journal_mode={mode_of_file}; CREATE TABLE orders (id)")
+    database(OPTIONS={"init_command": init_command})
+    assert deployment_ids() == found
+    assert list(tmp_path.iterdir()) == [path]
+
+
+def test_check_for_the_wal_reset_fault_creates_no_database(deployment_ids, database, tmp_path):
+    database(OPTIONS={})
+    assert deployment_ids() == []
+    assert list(tmp_path.iterdir()) == []
+
+
+def test_wal_reset_fault_is_named_if_the_mode_cannot_be_read(deployment_ids, database, tmp_path):
+    (tmp_path / "node.sqlite3").write_text("encrypted, for example")
+    database(OPTIONS={})
+    assert deployment_ids() == ["W035"]
 
 
 # -- what the database itself says
