@@ -17,7 +17,13 @@ from .daemon import Docker
 
 NAME = "python-of-this-machine"
 PROGRAMS = ("sh", "chown", "mkdir", "useradd")
-LIBRARIES_FOR_WHEELS = ("libdl.so.2", "libgcc_s.so.1", "libpthread.so.0", "librt.so.1")
+LIBRARIES_FOR_WHEELS = (
+    "libdl.so.2",
+    "libgcc_s.so.1",
+    "libpthread.so.0",
+    "libresolv.so.2",
+    "librt.so.1",
+)
 ENVIRONMENT = "ENV PATH=/venv/bin:/bin LANG=C.UTF-8 PIP_NO_INDEX=1 PIP_FIND_LINKS=/wheels"
 
 

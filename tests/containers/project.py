@@ -18,8 +18,10 @@ PAGE = "docs/deployment.md"
 (STATIC_SETTINGS,) = blocks(PAGE, "The image", "python")
 (BUILD,) = blocks(PAGE, "The image", "console")
 
-PACKAGES = ("cryptography", "gunicorn", "whitenoise==6.12.0")
+PACKAGES = ("cryptography", "gunicorn", "psycopg[binary]", "whitenoise==6.12.0")
 """The clients also write a secret setting, which needs the first of them."""
+
+PRIVATE_FILES = (".env", ".git/HEAD", ".venv/pyvenv.cfg", "mysite/.env.local", "old.sqlite3-wal")
 
 WORKLOAD = """
 import os
@@ -61,6 +63,11 @@ def make_project(python: Path, own_wheel: Path, folder: Path) -> None:
     site.manage("prepare_node")
     site.append("settings.py", STATIC_SETTINGS)
     shutil.copy(ROOT / "examples/Dockerfile", folder)
+    ignored = (ROOT / "examples/.dockerignore").read_text()
+    (folder / ".dockerignore").write_text(f"{ignored}!db.sqlite3\n")
+    for name in PRIVATE_FILES:
+        (folder / name).parent.mkdir(exist_ok=True)
+        (folder / name).touch()
     shutil.copy(own_wheel, folder)
     (folder / "requirements.txt").write_text("\n".join([f"./{own_wheel.name}", *PACKAGES]))
 

@@ -13,6 +13,7 @@ from tests.installed.site import ROOT
 
 from .daemon import Docker
 from .events import EVENTS
+from .project import PRIVATE_FILES
 from .services import EXAMPLE, Services, running
 from .writers import CHANGES, Load, make_changes
 
@@ -53,6 +54,15 @@ def test_image_serves_its_static_files_and_does_not_run_as_root(services: Servic
     url = f"{services.site_url('a')}static/{script.relative_to(folder)}"
     with direct_session(None) as session:
         assert session.get(url, timeout=30).content == script.read_bytes()
+
+
+def test_image_can_use_postgresql_and_has_no_private_files(services: Services) -> None:
+    def run_python(code: str) -> str:
+        return services.compose("exec", "a", "python", "-c", code)
+
+    assert run_python("import psycopg; print(psycopg.pq.__impl__)") == "binary\n"
+    names = ("manage.py", *PRIVATE_FILES)
+    assert run_python(f"import os; print(*filter(os.path.exists, {names}))") == "manage.py\n"
 
 
 @pytest.mark.parametrize("event", EVENTS, ids=lambda event: event.name)

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 
 from benchmarks.nodes import wait_for
 from demo_site.cluster import HOST
 from raft_config.management.cli.terminal import Exit
+from tests.support.releases import ROOT
 
 from .network import (
     BEHIND_NGINX,
@@ -116,4 +119,13 @@ def test_redirect_ends_once_django_knows_that_the_proxy_speaks_https(servers: Se
         "SECURE_SSL_REDIRECT = True\nSECURE_PROXY_SSL_HEADER = 'HTTP_X_FORWARDED_PROTO', 'https'",
     )
     see(servers, "a", "node-refuses", "status 301", "It redirects")
+    correct_the_proxy(servers)
+
+
+def test_location_for_a_second_web_server_gets_the_messages(servers: Servers) -> None:
+    """In place of that server, nginx answers with a status of its own."""
+    page = (ROOT / "docs/deployment.md").read_text()
+    (location,) = re.findall(r"`(location .*?/raft/rpc/)`", page)
+    servers.proxies["c"].add(f"{location} {{ return 418; }}")
+    see(servers, "a", "node-refuses", "status 418")
     correct_the_proxy(servers)
