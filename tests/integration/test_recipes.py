@@ -19,6 +19,7 @@ FILES = re.findall(r"^```python\n# (\S+\.py)(.*?)\n(.*?)^```", PAGE, re.MULTILIN
 DEBUG, EXPORT, TRY_IMPORT, IMPORT = map(
     shlex.split, re.findall(r"^(?:\$ )?manage.py (.*)", PAGE, re.MULTILINE)
 )
+COPY_OPTIONS = "options/management/commands/copy_options.py"
 HAS_WAGTAIL = find_spec("wagtail") is not None
 
 SITE = """
@@ -46,7 +47,7 @@ def migrated(tmp_path_factory):
     other_django = "before" if django.VERSION >= (6, 1) else "from"
     lines = SITE
     for name, remark, code in FILES:
-        if "/migrations/" in name:
+        if name == COPY_OPTIONS:
             continue  # it has a test of its own
         if name != "settings.py":
             project.write(name, code + CUSTOMER if name == "shop/models.py" else code)
@@ -120,23 +121,79 @@ class SiteOptions(models.Model):
     warranty = models.IntegerField()
     is_closed = models.BooleanField()
 """
+ADD_OPTIONS = "SiteOptions.objects.create(warranty=36, is_closed=True)"
+
+EARLIER_RECIPE = """
+from contextlib import suppress
+
+from django.db import migrations
+
+from raft_config import config
+from raft_config.exceptions import ConflictError
+
+FIELDS = {"WARRANTY_MONTHS": "warranty", "MAINTENANCE": "is_closed"}
 
 
-def test_migration_copies_the_values_of_a_model_but_not_over_a_newer_one(copy):
+def copy_values(apps, schema_editor):
+    model = apps.get_model("options", "SiteOptions")
+    rows = model.objects.using(schema_editor.connection.alias)
+    if row := rows.first():
+        for name, field in FIELDS.items():
+            value = getattr(row, field)
+            with suppress(ConflictError):  # expected_index=0: only if it is not set
+                config.set(name, value, expected_index=0, comment="From SiteOptions")
+
+
+class Migration(migrations.Migration):
+    atomic = False  # a setting cannot be changed within a transaction
+    dependencies = [("options", "0001_initial"), ("raft_config", "0015_node_role_lag")]
+    operations = [migrations.RunPython(copy_values, migrations.RunPython.noop)]
+"""
+"""The recipe up to 1.0.0rc2. Projects have copied it, so never adapt it to a later migration."""
+
+
+@pytest.fixture
+def site_with_options(copy):
+    """A site that has the model, and gets raft_config's tables with its next `migrate`."""
     site = copy()
     settings = (site.folder / "site_settings.py").read_text()
     site.write("site_settings.py", f'{settings}\nINSTALLED_APPS += ["options"]\n')
     site.write("options/models.py", OPTIONS)
     site.run("django", "makemigrations", "options")
-    site.run("django", "migrate", "raft_config", "zero")  # both arrive with one deployment
+    site.run("django", "migrate", "raft_config", "zero")
     site.run("django", "migrate", "options")
-    site.run("django", "shell", "-c", "SiteOptions.objects.create(warranty=36, is_closed=True)")
-    site.write(*next((name, code) for name, _remark, code in FILES if "/migrations/" in name))
+    return site
+
+
+def copied_values(site):
+    program = "from raft_config import config; print(config.WARRANTY_MONTHS, config.MAINTENANCE)"
+    return site.run("django", "shell", "-v0", "-c", program).split()
+
+
+def test_command_copies_the_values_of_a_model_but_not_over_a_newer_one(site_with_options):
+    site = site_with_options
+    (code,) = [code for name, _remark, code in FILES if name == COPY_OPTIONS]
+    site.write(COPY_OPTIONS, code)
     site.run("django", "migrate")
-    assert site.run("django", "raft_config", "get", "WARRANTY_MONTHS") == "36\n"
+    assert site.run("django", "copy_options") == "There are no options to copy\n"
+
+    site.run("django", "shell", "-c", ADD_OPTIONS)
+    assert "Copied WARRANTY_MONTHS" in site.run("django", "copy_options")
+    assert copied_values(site) == ["36", "True"]
+
+    site.run("django", "raft_config", "set", "WARRANTY_MONTHS=12")
+    assert "WARRANTY_MONTHS is already set" in site.run("django", "copy_options")
+    assert copied_values(site) == ["12", "True"]
+
+
+def test_data_migration_of_the_earlier_recipe_still_works(site_with_options):
+    site = site_with_options
+    site.run("django", "shell", "-c", ADD_OPTIONS)
+    site.write("options/migrations/0002_to_live_settings.py", EARLIER_RECIPE)
+    site.run("django", "migrate")
+    assert copied_values(site) == ["36", "True"]
 
     site.run("django", "raft_config", "set", "WARRANTY_MONTHS=12")
     site.run("django", "migrate", "options", "0001")
     site.run("django", "migrate")
-    program = "from raft_config import config; print(config.WARRANTY_MONTHS, config.MAINTENANCE)"
-    assert site.run("django", "shell", "-v0", "-c", program) == "12 True\n"
+    assert copied_values(site) == ["12", "True"]

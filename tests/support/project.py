@@ -39,7 +39,7 @@ class Project(ProjectFolder):
 
     def write(self, name, text):
         path = self.folder / name
-        path.parent.mkdir(exist_ok=True)
+        path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(text)
 
     def run(self, module, *words, code=0):
