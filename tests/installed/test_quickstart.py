@@ -33,12 +33,14 @@ async def change(request, value):
 urlpatterns += [path("change/<int:value>/", change)]
 """
 RENDER = """
-from django.contrib.auth.models import User
+from django.contrib.auth.models import Group, User
 from django.template import Context, Template
 from raft_config import config
 
-for is_staff in (False, True):
-    with config.context(user=User(username="ada", is_staff=is_staff)):
+customer = User.objects.create(username="bob")
+customer.groups.add(Group.objects.create(name="Wholesale"))
+for user in (customer, User.objects.create(username="ada", is_staff=True)):
+    with config.context(user=user):
         print(Template(%r).render(Context()).strip())
 """
 
@@ -53,8 +55,10 @@ def test_few_lines_of_the_readme_are_enough(site: Site) -> None:
     site.append("settings.py", settings)
     (commands,) = blocks("README.md", "Use it", "console")
     site.follow(commands.replace("\\\n", ""))  # as a shell joins lines
-    assert site.shell(printed(reading)) == "30\n"
-    assert site.shell(RENDER % template) == "Go to your basket\nPay in one step\n"
+    assert site.shell(f"{reading}print(len(first_page(range(500))))") == "30\n"
+    for_customer = "Up to 100 items\nGo to your basket\n"
+    for_staff = "Up to 30 items\nPay in one step\n"
+    assert site.shell(RENDER % template) == for_customer + for_staff
     short_way = blocks("docs/three-servers.md", "The short way", "python")
     assert blocks("README.md", "On three nodes", "python") == short_way[:1]
 
