@@ -3,7 +3,7 @@
 # make messages: update the catalogues, and list what is not translated yet
 # make bench: the measurements             make docs:  the pages as a site, in build/site
 # make clean: remove what the tools made   make faults: half an hour of faults on real nodes
-# make power: a thousand power cuts        make pictures: the screenshots in the docs
+# make power: simulated power cuts         make pictures: the screenshots in the docs
 
 # The tests start thousands of processes, and each would compile the package again.
 unexport PYTHONDONTWRITEBYTECODE
@@ -88,7 +88,7 @@ pictures: $(INSTALLED)
 faults: $(INSTALLED)
 	$(PYTHON) -m tests.faults --minutes $(or $(MINUTES),30) $(and $(OUT),--out $(OUT))
 
-# Twelve hundred power cuts on SQLite, four hundred of them on a failing disk, and 120 on PostgreSQL.
+# On SQLite, then on SQLite with a failing disk, where each fault adds a cut, then on PostgreSQL.
 power: $(INSTALLED)
 	$(PYTHON) -m tests.power --runs 8 --cuts 100
 	$(PYTHON) -m tests.power --runs 4 --cuts 100 --failing 0.3

@@ -2,8 +2,8 @@
 
     tests/postgres.sh python -m benchmarks.reach
 
-A container is a gunicorn with a temporary folder of its own. The time runs from the call of
-`config.set` in another process until the last container has called a receiver of `config_changed`.
+A gunicorn with its own temporary folder stands in for a container. The time runs from the call of
+`config.set` in another process until the last of them has called a receiver of `config_changed`.
 Every other change is made without its notification, as MySQL and a pooler have it.
 """
 
@@ -110,7 +110,7 @@ def main() -> None:
             ]
             notified, looking = zip(*pairs, strict=True)
             print(
-                f"{count} containers: {statistics.median(notified):.0f} ms (longest "
+                f"{count} gunicorn servers: {statistics.median(notified):.0f} ms (longest "
                 f"{max(notified):.0f}); without notifications {statistics.median(looking):.0f} ms"
             )
 

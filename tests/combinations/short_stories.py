@@ -51,7 +51,7 @@ STATES = {
     "requested": [_step("request", [SETTING], (None, 3))],
     "renamed": [RENAME],
 }
-"""`make test` has each pair in this order. The other order is mostly a state and an action."""
+"""`.ci/run` tries each pair in this order. The other order is mostly a state and an action."""
 
 ACTIONS = {
     "wait": [],

@@ -1,6 +1,6 @@
 """A whole experiment: let a node work, record it, cut the power many times, and judge.
 
-make power                  (or: python -m tests.power.power --runs 20 --cuts 100)
+make power                  (or: python -m tests.power --runs 20 --cuts 100)
 """
 
 from __future__ import annotations
