@@ -122,10 +122,13 @@ def signals() -> str:
     sections = []
     for signal, below in itertools.pairwise(found):
         if isinstance(signal, ast.AnnAssign) and isinstance(below, ast.Expr):
+            name = ast.unparse(signal.target)
+            if name.startswith("_"):
+                continue
             text = inspect.cleandoc(ast.literal_eval(below.value))
             text = re.sub(r"^(\w+)  +(.+)$", r"| `\1` | \2 |", text, flags=re.MULTILINE)
             text = re.sub(r"\n\n\|", "\n\n| argument | value |\n|---|---|\n|", text)
-            sections.append(f"### `{ast.unparse(signal.target)}`\n\n{text}")
+            sections.append(f"### `{name}`\n\n{text}")
     return "\n\n".join(sections)
 
 

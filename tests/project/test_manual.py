@@ -59,6 +59,10 @@ def test_public_module_exports_no_new_name_that_the_reference_lacks():
     assert undocumented == INTERNAL_EXPORTS
 
 
+def test_reference_has_no_private_name():
+    assert [name for name in PUBLIC if "._" in name] == []
+
+
 def operations_of(interface):
     """The words in backticks in one column of the table of interfaces."""
     lines = (ROOT / "docs/interfaces.md").read_text().splitlines()
