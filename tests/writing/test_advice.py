@@ -77,7 +77,7 @@ def test_likely_mistakes_are_named_with_the_nearest_match():
         "plan is one of 1 2": "plan is one of 1, 2",
         "plan ends with any of @a.com, @b.com": "plan ends with @a.com, @b.com",
         "plan ends with any of @a.com": "plan ends with @a.com",
-        "plan starts with one of pro, team": "plan starts with pro, team",
+        "plan starts with one of 'pro', 'team'": "plan starts with pro, team",
         "plan does not contain Any of: pro, team": "plan does not contain pro, team",
         "plan is either of pro, team": "plan is pro, team",
         "plan is set": "plan has a value",
