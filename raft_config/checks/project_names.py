@@ -102,14 +102,15 @@ def _wrong_attributes(file: SourceFile) -> Iterator[tuple[FlagUse, str]]:
     for node in file.nodes:
         if not (isinstance(node, ast.Attribute) and node.attr.isupper()):
             continue
-        if _is_config(file, node.value) and node.attr not in declared():
+        if is_config(file, node.value) and node.attr not in declared():
             problem = f'config.{node.attr} is not declared in RAFT_CONFIG["SETTINGS"].'
             hint = close_match(node.attr, declared())
             use = FlagUse(node.attr, file, node.lineno, OURS, "config")
             yield use, f"{problem} {hint}".rstrip()
 
 
-def _is_config(file: SourceFile, node: ast.expr) -> bool:
+def is_config(file: SourceFile, node: ast.expr) -> bool:
+    """Whether the expression is our `config`, or `config.context(...)`."""
     if isinstance(node, ast.Call):
         return file.dotted_path(node.func) == f"{OURS}.config.context"
     return file.dotted_path(node) == f"{OURS}.config"

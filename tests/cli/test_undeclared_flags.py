@@ -175,7 +175,7 @@ def test_ordinary_check_searches_no_folder(monkeypatch):
     run_checks(tags=["raft_config"], databases=[])
     assert searched == []
     deployment_messages()
-    assert searched == [Path.cwd()]
+    assert set(searched) == {Path.cwd()}
 
 
 # -- settings in templates

@@ -1,0 +1,31 @@
+"""A hint for a test that tries to change a live setting with Django's `override_settings`."""
+
+from __future__ import annotations
+
+import logging
+from functools import cache
+
+from ..schema.declarative import attributes, registry
+from .base import valid_config
+
+
+def warn_if_live_setting(name: str) -> None:
+    """Log a line if a live setting has this name. A warning would fail tests with `-W error`."""
+    config = valid_config()
+    if config is None:
+        return
+    # Not `declared()`, which would run the project's validators in a test that reads no setting.
+    names = set(config.settings)
+    for owner in registry.classes:
+        names.update(attribute.name for attribute in attributes(owner).values())
+    if name in names:
+        _warn_once(name)
+
+
+@cache
+def _warn_once(name: str) -> None:
+    logging.getLogger("raft_config").warning(
+        "Overriding the Django setting %(name)s does not change config.%(name)s. Use "
+        "override_config(%(name)s=...), from raft_config.testing.",
+        {"name": name},
+    )
