@@ -38,7 +38,7 @@ LATER_METHODS: Final = frozenset(
     | {"explain", "restore", "revert", "aexplain", "arestore", "arevert"}
 )
 """Methods of `config` that a setting of the same name overrides, because a project may have
-declared it before the method existed. Each is defined as `_NAME`, and found by `__getattr__`."""
+declared it before the method existed. Each is defined as `_NAME`, and found by a descriptor."""
 
 _VARIABLE: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
 

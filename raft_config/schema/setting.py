@@ -341,6 +341,12 @@ def _explaining_unknown_options(construct: Callable[..., None]) -> Callable[...,
                     "validators=[MinValueValidator(1)], or a form field as the type: "
                     "type=lambda: forms.IntegerField(min_value=1)."
                 )
+            elif re.match("percent|rollout|everyone|staff|(super)?users|groups|rules|condit", name):
+                hint = (
+                    "Who gets a value is stored, not declared. Add a rule in the admin, or run "
+                    '`manage.py raft_config set NAME off --when staff on --when "10 %" on`. '
+                    f"The options are {', '.join(options)}."
+                )
             else:
                 hint = f"Its options are {', '.join(options)}."
             raise TypeError(f"Setting has no option {name!r}. {hint}")

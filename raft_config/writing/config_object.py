@@ -24,7 +24,8 @@ from ..history.watcher import watcher
 from ..live.cache import latest, on_load, reads_reflect
 from ..live.reader import Reader, unknown_attribute
 from ..live.tracebacks import hides_secrets
-from ..schema import bind
+from ..schema import bind, declared
+from ..schema.declarations import LATER_METHODS
 from ..storage.local.version_file import version_file_of
 
 if TYPE_CHECKING:
@@ -252,6 +253,13 @@ class DeclaredConfig(Reader):
                 raise AttributeError(f"A setting cannot be deleted: use config.reset({name!r}).")
             _module("..live.assignments").unpatch(name)
 
+        @hides_secrets
+        def __setitem__(self, name: str, value: Any) -> None:
+            raise TypeError(f"config has no item assignment: use config.set({name!r}, value).")
+
+        def __delitem__(self, name: str) -> None:
+            raise TypeError(f"A setting cannot be deleted: use config.reset({name!r}).")
+
     # -- asynchronous versions
 
     @hides_secrets
@@ -334,12 +342,32 @@ class DeclaredConfig(Reader):
 
 
 class Config(DeclaredConfig):
-    """Lets a type checker accept any setting. A stub derives from `DeclaredConfig` instead."""
+    """The live settings: read `config.NAME`, and change it with `config.set("NAME", value)`.
 
+    Read a setting inside a function, because a module or a class would keep its first value. A list
+    or a dict is read as a copy, so `config.NAME.append(...)` changes nothing: set the new list.
+    `help(raft_config.live.DeclaredConfig)` has the options and the errors of a change.
+    """
+
+    # Lets a type checker accept any setting. A stub derives from `DeclaredConfig` instead.
     if TYPE_CHECKING:
 
         def __getattr__(self, name: str) -> Any: ...
         def __setattr__(self, name: str, value: Any) -> None: ...
+
+
+class _LaterMethod:
+    """A descriptor for one of LATER_METHODS: the method, unless a setting has its name."""
+
+    def __init__(self, name: str) -> None:
+        self._name = name
+
+    def __get__(self, instance: Reader | None, owner: type) -> Any:
+        if instance is None:  # for `help`
+            return getattr(owner, f"_{self._name}")
+        if self._name in declared():
+            return instance[self._name]
+        return getattr(instance, f"_{self._name}")
 
 
 def wait_until_applied(
@@ -378,6 +406,8 @@ def _module(name: str) -> ModuleType:
 
 for _write in (Config.set, Config.update, Config.reset, Config.compare_and_set, Config.areset):
     vars(_write)["alters_data"] = True  # templates must not call these
+for _name in LATER_METHODS:
+    setattr(DeclaredConfig, _name, _LaterMethod(_name))
 on_load(watcher.listen)
 config = Config()
 """See `Config`."""

@@ -19,6 +19,7 @@ from raft_config import Conditional, config
 from raft_config.conf import get_config
 from raft_config.models import Node, StoredValue
 from raft_config.schema import RESERVED_NAMES, Setting
+from raft_config.schema.declarations import LATER_METHODS
 from raft_config.storage.local.version_file import version_file_of
 
 from ..support.single_node import stop_periodic_check, store
@@ -197,7 +198,7 @@ def test_config_is_a_collection_of_names(node):
 
 def test_every_name_that_config_needs_is_reserved():
     own = {name for name in dir(type(config)) if not name.startswith("_")} - SETTINGS.keys()
-    assert own == RESERVED_NAMES
+    assert own == RESERVED_NAMES | LATER_METHODS
 
 
 # -- queries

@@ -41,6 +41,7 @@ from ...live.value_set import Loaded
 from ...live.visitors import for_everybody
 from ...models import Node
 from ...schema import Setting, declared
+from ...schema.lists import UNCLEAR_SEPARATOR
 from ...schema.masking import revealing_unknown
 from ...storage import stored_version
 from ...writing.admitting.gate import without_approval
@@ -98,7 +99,8 @@ class TerminalCommand(TranslatedCommand):
                 code = self._run_or_report_request(terminal, Namespace(**options))
             terminal.out.flush()
         except ValidationError as error:
-            raise CommandError(one_line(_validation_text(error))) from error
+            text = _with_advice_for_shell(_validation_text(error))
+            raise CommandError(one_line(text)) from error
         except RaftConfigError as error:
             text = one_line(localized_message(error))
             raise CommandError(text, returncode=_exit_code_for(error)) from error
@@ -172,6 +174,14 @@ def _validation_text(error: ValidationError) -> str:
         prefix = f"{name}: " if name in declared() else ""
         parts += [f"{prefix}{message}" for message in messages]
     return " ".join(parts)
+
+
+def _with_advice_for_shell(text: str) -> str:
+    """The usual advice for a list is to use lines. That suits a file, but not an argument."""
+    if _(UNCLEAR_SEPARATOR) not in text:
+        return text
+    advice = _("On the command line, write the list as JSON: %(example)s")
+    return f"{text} " + advice % {"example": """'["first", "second"]'"""}
 
 
 @contextmanager
