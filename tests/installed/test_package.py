@@ -21,15 +21,21 @@ pytestmark = pytest.mark.long
 
 PACKAGE = ROOT / "raft_config"
 LEFT_BY_TOOLS = ("__pycache__", ".pyc")
+ONLY_FOR_SPHINX = {"docs/conf.py", "docs/site.css", "docs/site.js"}
 
 
-def sources() -> set[str]:
-    """Every file of the package, as it has to arrive."""
+def sources(folder: Path = PACKAGE) -> set[str]:
+    """Every file in the folder, as it has to arrive."""
     return {
         str(path.relative_to(ROOT))
-        for path in PACKAGE.rglob("*")
+        for path in folder.rglob("*")
         if path.is_file() and not any(leftover in str(path) for leftover in LEFT_BY_TOOLS)
     }
+
+
+def manual() -> set[str]:
+    pages = {path.name for path in ROOT.glob("*.md")}
+    return (pages | sources(ROOT / "docs") | sources(ROOT / "examples")) - ONLY_FOR_SPHINX
 
 
 @pytest.fixture(scope="module")
@@ -44,8 +50,8 @@ def in_the_sdist(built: Built) -> set[str]:
         return {name.partition("/")[2] for name in archive.getnames()}
 
 
-def test_wheel_has_every_file_of_the_package_and_no_other(in_the_wheel: set[str]) -> None:
-    assert in_the_wheel == sources()
+def test_wheel_has_the_package_and_the_manual_and_nothing_else(in_the_wheel: set[str]) -> None:
+    assert in_the_wheel == sources() | {f"raft_config/{name}" for name in manual()}
 
 
 @pytest.mark.parametrize(
@@ -68,11 +74,11 @@ def test_sdist_has_the_package_and_what_speaks_of_it(in_the_sdist: set[str]) -> 
     assert sources() <= in_the_sdist
     beside = {name for name in in_the_sdist if not name.startswith("raft_config/")}
     assert beside == {
+        *manual(),
+        *ONLY_FOR_SPHINX,
         ".gitignore",
-        "CHANGELOG.md",
         "LICENSE",
         "PKG-INFO",
-        "README.md",
         "hatch_build.py",
         "pyproject.toml",
     }
