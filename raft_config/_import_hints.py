@@ -10,7 +10,7 @@ _NAMES_BY_HINT: Final = {
     "Use config_changed, from raft_config.signals. Connect it without `sender`; a receiver gets "
     "`name`, `old_value` and `new_value`.": "config_updated config_changed setting_changed",
     'Read config.NAME, or call flag_is_active(request, "NAME") or switch_is_active("NAME"), from '
-    "raft_config.flags.": (
+    "raft_config.flags. Outside a request, read config.context(user=user).NAME.": (
         "flag_enabled flag_disabled flag_state is_enabled flag_is_active switch_is_active "
         "sample_is_active"
     ),
