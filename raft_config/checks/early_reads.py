@@ -56,14 +56,17 @@ def reads_at_import() -> Iterator[tuple[str, str]]:
 
 
 def _imported_modules() -> dict[Path, Mapping[str, Any]]:
-    """The global variables of each module that this process has imported, by its file."""
+    """The global variables of each imported module, by its file, except in installed packages."""
     namespaces: dict[Path, Mapping[str, Any]] = {}
     for module in sys.modules.copy().values():
         if type(module) is not ModuleType:  # a lazy module would be loaded by any access
             continue
         namespace = vars(module)
-        if namespace.get("__file__") and namespace.get("__name__") != "__main__":
-            namespaces[Path(namespace["__file__"]).resolve()] = namespace
+        file_name = namespace.get("__file__")
+        if not file_name or "site-packages" in str(file_name):
+            continue
+        if namespace.get("__name__") != "__main__":
+            namespaces[Path(file_name).resolve()] = namespace
     return namespaces
 
 

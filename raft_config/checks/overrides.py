@@ -25,7 +25,7 @@ def warn_if_live_setting(name: str) -> None:
 @cache
 def _warn_once(name: str) -> None:
     logging.getLogger("raft_config").warning(
-        "Overriding the Django setting %(name)s does not change config.%(name)s. Use "
-        "override_config(%(name)s=...), from raft_config.testing.",
+        "Overriding the Django setting %(name)s does not change config.%(name)s. If the test is "
+        "meant to change that, use override_config(%(name)s=...), from raft_config.testing.",
         {"name": name},
     )

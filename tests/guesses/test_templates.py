@@ -68,6 +68,7 @@ def test_processor_of_another_app_is_enough(settings):
         ("store/views.py", "render(request, 'home.html', {**more, 'config': config})"),
         ("store/views.py", 'context["config"] = config'),
         ("store/views.py", "context.update(config=config)"),
+        ("store/views.py", "from raft_config import config; send_page(config=config)"),
         ("store/views.py", "context.setdefault('config', config)"),
         ("store/views.py", "class Page: context_object_name = 'config'"),
         ("pages/outer.html", "{% include 'home.html' with config=options %}"),
@@ -83,7 +84,9 @@ def test_config_of_the_project_gets_no_hint(name, text):
 
 def test_other_uses_of_the_word_do_not_hide_the_hint():
     write("store/paths.py", "{'folder': BASE_DIR / 'config', 'other': data['config']}")
+    write("store/mail.py", "boto3.client('ses', config=retries); dict(title='Shop')")
     write("pages/rows.html", "{% for config in rows %}{% endfor %}")
+    write("pages/outer.html", "{% include 'home.html' with config=config %}")
     assert places("I067") == ["pages/home.html:2"]
 
 
