@@ -117,6 +117,14 @@ class PeerAdapter(HTTPAdapter):
             self._pools[key] = pool
         return pool
 
+    def build_connection_pool_key_attributes(
+        self, request: PreparedRequest, verify: Any, cert: Any = None
+    ) -> Any:
+        """Drop the shared TLS context of requests 2.32.3 and 2.32.4, which trusts only certifi."""
+        host, pool_options = super().build_connection_pool_key_attributes(request, verify, cert)
+        pool_options.pop("ssl_context", None)
+        return host, pool_options
+
     def request_url(self, request: PreparedRequest, proxies: Any) -> str:  # noqa: ARG002 - as requests
         """Return the path, since there is no proxy."""
         return request.path_url

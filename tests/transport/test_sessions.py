@@ -208,6 +208,22 @@ def test_authorities_of_the_system_are_trusted_and_no_others(transport, tmp_path
         assert transport().send(REQUEST, url) == REPLY
 
 
+def test_shared_tls_context_of_requests_is_not_used(transport, tmp_path, monkeypatch):
+    """As in requests 2.32.3 and 2.32.4. `.ci/more moving` runs this file with those releases."""
+    method = "build_connection_pool_key_attributes"
+    original = getattr(requests.adapters.HTTPAdapter, method, None)  # older releases lack it
+
+    def with_shared_context(*arguments):
+        host, options = original(*arguments)
+        return host, {**options, "ssl_context": ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)}
+
+    monkeypatch.setattr(requests.adapters.HTTPAdapter, method, with_shared_context, raising=False)
+    certificate = make_certificate(tmp_path / "b.pem", "b")
+    monkeypatch.setenv("SSL_CERT_FILE", certificate)
+    with serving(GOOD) as server:
+        assert transport().send(REQUEST, use_tls(server, certificate)) == REPLY
+
+
 def test_connection_that_ends_within_the_handshake_is_no_refusal(transport):
     """A proxy that is stopping does this, or a forwarded port with nothing behind it."""
     with socket.create_server(("127.0.0.1", 0)) as server, ThreadPoolExecutor(1) as pool:
