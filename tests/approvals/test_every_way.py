@@ -173,6 +173,7 @@ BEHIND_THE_GATE = {
     "notify/positions.py": "how far the notifications were sent",
     "notify/muting.py": "where the notifications are at home",
     "rollouts/dismissals.py": "which take-backs were dismissed",
+    "management/cli/constance_table.py": "which settings were imported from constance",
     "rollouts/changes.py": "pausing a roll-out, and taking it back",
     "background/rollout_supervisor.py": "the steps of a roll-out that has passed it, and its guard",
     "views.py": "what has passed the gate of another node",

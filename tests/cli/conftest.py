@@ -20,10 +20,12 @@ from django.core.cache import cache
 from django.core.management import call_command
 from django.core.management.base import CommandError
 from django.core.validators import MaxValueValidator
-from django.db import connection
+from django.db import ConnectionHandler, connection, connections
 from django.test import override_settings
 
 from raft_config.schema import Setting
+
+from .old_table import OldTable
 
 ROOT = Path(__file__).resolve().parent.parent.parent
 DATABASE_BACKEND = "constance.backends.database.DatabaseBackend"
@@ -136,6 +138,15 @@ def project(tmp_path):
 
 
 @pytest.fixture
+def old_table(settings, node):
+    """The table of a project that has removed constance. It exists once it is filled."""
+    settings.CONSTANCE_BACKEND = DATABASE_BACKEND
+    table = OldTable()
+    yield table
+    table.drop()
+
+
+@pytest.fixture
 def site(settings, update_raft_config, monkeypatch, tmp_path):
     """The models of a site with waffle. It has no admin, because waffle would register with it."""
     monkeypatch.chdir(tmp_path)  # a dry run searches the project's code
@@ -157,3 +168,14 @@ def site(settings, update_raft_config, monkeypatch, tmp_path):
             for model in reversed(models):
                 editor.delete_model(model)
     cache.clear()
+
+
+@pytest.fixture
+def second_database(tmp_path):
+    """The alias of a SQLite database whose file does not exist yet."""
+    entry = {"ENGINE": "django.db.backends.sqlite3", "NAME": str(tmp_path / "second.sqlite3")}
+    second = ConnectionHandler({"default": {}, "second": entry})["second"]
+    connections["second"] = second
+    yield "second"
+    second.close()
+    del connections["second"]

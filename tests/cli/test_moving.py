@@ -294,8 +294,9 @@ def test_site_moves_from_constance(tmp_path):
     site.shell(VALUES)
 
     site.add_settings(ADD_THE_APP)
+    del site.commands[0]  # the move in one release
     site.paste_declarations()
-    declare_secret, _tasks = site.snippets
+    _import_from, declare_secret, _tasks = site.snippets
     site.add_settings(declare_secret, ENCRYPTION_KEYS)
     site.next_command()
     assert "sesame" not in site.next_command()
@@ -307,6 +308,24 @@ def test_site_moves_from_constance(tmp_path):
     site.add_settings("INSTALLED_APPS.remove('constance')", "del CONSTANCE_BACKEND")
     assert site.shell(PRINT_VALUES % "raft_config") == "['Corner shop', 30, None]"
     assert site.commands == []
+
+
+def test_site_moves_from_constance_in_one_release(tmp_path):
+    site = Site(tmp_path, "constance.md")
+    site.add_settings(REMOVE_THE_APP, CONSTANCE)
+    site.manage("migrate")
+    site.shell(VALUES)
+    import_from, declare_secret, _tasks = site.snippets
+    migrate, dry_run, *_other_steps = site.commands
+    site.commands = [dry_run, migrate]
+
+    site.add_settings(ADD_THE_APP)
+    site.paste_declarations()
+    site.add_settings(declare_secret, ENCRYPTION_KEYS, import_from)
+    site.add_settings("INSTALLED_APPS.remove('constance')")
+
+    assert "sesame" not in site.next_command()
+    assert site.shell(PRINT_VALUES % "raft_config") == "['Corner shop', 30, None]"
 
 
 WORKER = """
@@ -342,7 +361,7 @@ RAFT_CONFIG["VERSION_FILE"] = str(HERE / os.environ.get("MACHINE", "web"))
 @pytest.mark.parametrize("option", ["at_least=index", 'consistency="linearizable"'])
 def test_task_on_another_machine_reads_the_new_value_as_it_did_with_constance(tmp_path, option):
     site = Site(tmp_path, "constance.md")
-    _declare_secret, tasks = site.snippets
+    _import_from, _declare_secret, tasks = site.snippets
     site.add_settings(CONSTANCE, TWO_MACHINES)
     site.write("shop/tasks.py", tasks.replace("at_least=index", option))
     site.write("worker.py", WORKER)

@@ -18,6 +18,10 @@ CONSTANCE = """
 CONSTANCE_BACKEND = "constance.backends.database.DatabaseBackend"
 CONSTANCE_CONFIG = {"MOTTO": ("", "At the top"), "PAGE_SIZE": (10, "Goods on a page")}
 """
+IMPORT_FROM = """
+RAFT_CONFIG["SETTINGS"] = {**RAFT_CONFIG["SETTINGS"], **CONSTANCE_CONFIG}
+RAFT_CONFIG["IMPORT_FROM"] = "constance"
+"""
 SWITCHES = """
 from waffle.models import Flag, Switch
 Switch.objects.create(name="closed", active=True)
@@ -69,3 +73,14 @@ def test_flags_of_waffle_are_copied_in_part_and_the_rest_is_set_by_hand(alone: C
     change(alone, "set", "NEW_CHECKOUT=on")
     assert stored(alone) == {"SHOP_NAME": "old", "CLOSED": True, "NEW_CHECKOUT": True}
     assert read(alone, "SHOP_NAME") == "old"
+
+
+@pytest.mark.follows("`IMPORT_FROM` is set")
+def test_migrate_copies_the_other_values_once_the_invalid_one_is_entered(alone: Cluster) -> None:
+    store = "from constance import config; config.MOTTO = 'Fresh'; config.PAGE_SIZE = 'many'"
+    fill(alone, installing("constance") + CONSTANCE, store)
+    edit_settings(alone, "a", CONSTANCE + IMPORT_FROM)
+    assert "Some values of constance cannot be copied" in refusal(alone, "a", "migrate")
+    change(alone, "set", "PAGE_SIZE=30")
+    alone.do("a", "migrate")
+    assert stored(alone) == {"SHOP_NAME": "old", "MOTTO": "Fresh", "PAGE_SIZE": 30}
