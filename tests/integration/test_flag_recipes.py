@@ -246,3 +246,16 @@ def test_only_a_signed_and_recent_link_gives_the_flag(follow, client, capsys):
     assert not has(client, "NEW_CHECKOUT")
     assert client.get(link).url == "/"
     assert [has(client, "NEW_CHECKOUT"), has(Client(), "NEW_CHECKOUT")] == [True, False]
+
+
+def test_preview_ends_with_a_link_for_another_flag_and_with_its_rule(follow, client):
+    follow(CONTEXT + LINK)
+    trial_link = sys.modules["shop.visitors"].trial_link
+    client.get(trial_link("NEW_CHECKOUT"))
+    client.get(trial_link("LIVE_CHAT"))
+    assert [has(client, "NEW_CHECKOUT"), has(client, "LIVE_CHAT")] == [False, False]
+
+    client.get(trial_link("NEW_CHECKOUT"))
+    assert has(client, "NEW_CHECKOUT")
+    config.NEW_CHECKOUT = Conditional(False)
+    assert not has(client, "NEW_CHECKOUT")
