@@ -61,7 +61,7 @@ RUN_BY_THEIR_OWN_TEST = {
     "docs/celery.md": ("installed/test_celery.py", 6),
     "docs/cli.md": ("cli/test_pages.py", 4),
     "docs/conditions.md": ("cli/test_pages.py", 6),
-    "docs/constance.md": ("cli/test_moving.py", 5),
+    "docs/constance.md": ("cli/test_moving.py", 7),
     "docs/deployment.md": ("installed/test_deployment.py", 9),
     "docs/etcd.md": ("etcd/test_page.py", 3),
     "docs/flag-recipes.md": ("integration/test_flag_recipes.py", 25),
