@@ -343,6 +343,19 @@ def test_another_migrate_may_be_faster(old_table, monkeypatch, module, step, val
     assert (config.MAX_ITEMS, Change.objects.count()) == (value, int(value != 20))
 
 
+def test_import_by_hand_succeeds_if_migrate_has_just_recorded_it(old_table, monkeypatch):
+    old_table.fill(MAX_ITEMS=20)
+    send = delivery.send
+
+    def after_migrate(*arguments):
+        monkeypatch.setattr(delivery, "send", send)
+        end_of_migrate()
+        return send(*arguments)
+
+    monkeypatch.setattr(delivery, "send", after_migrate)
+    assert (by_hand().code, imported_names()) == (0, {"MAX_ITEMS"})
+
+
 def test_editor_may_be_faster(old_table, monkeypatch):
     old_table.fill(MAX_ITEMS=30, OPEN=False)
     write = copied_values.write
