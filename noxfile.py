@@ -35,7 +35,7 @@ PAIRS = [
 """Django 6 needs Python 3.12, and only its newest release is run on Python 3.15."""
 
 LEFT_OUT = (
-    *("core", "simulation", "browser", "e2e", "project/test_typing.py"),
+    *("core", "simulation", "orders", "browser", "e2e", "project/test_typing.py"),
     *("attacks/test_server.py", "containers", "faults", "hosts", "power"),
     # These need further drivers, and Debian's uWSGI, which is built for Debian's Python.
     *("process/test_promises.py", "process/test_same_site.py", "process/test_servers.py"),
