@@ -41,7 +41,7 @@ from raft_config.node.node import get_node
 from raft_config.state_machine import Command, encode_command
 from tests.cli.conftest import run
 from tests.support.alerts import assert_firing
-from tests.support.peers import eventually, put
+from tests.support.peers import Clock, eventually, put
 
 from .conftest import settings_for
 from .server import HOST, Etcd, needs_etcd
@@ -101,6 +101,28 @@ def test_node_that_lacks_what_etcd_has_gets_no_visitors_unless_etcd_is_down(
     own_etcd.kill()
     mortal.process(Wake())
     assert (problems(), config.LIMIT) == ([], 6)
+
+
+def test_max_age_fails_only_while_etcd_has_been_silent_for_that_long(mortal, own_etcd, client):
+    def status(query="?max_age=100"):
+        return client.get(f"/raft/health/values{query}").status_code
+
+    def drive_after(seconds):
+        mortal.clock.skipped += seconds
+        mortal.run_for(0.1)
+
+    mortal.clock = Clock()
+    config.set("LIMIT", 20)
+    drive_after(200)  # without any change
+    assert status() == 200
+    own_etcd.kill()
+    drive_after(50)
+    assert status() == 200
+    drive_after(51)
+    assert (status(), status("")) == (503, 200)
+    own_etcd.start()
+    drive_after(0)
+    assert status() == 200
 
 
 def test_halted_node_gets_no_visitors_only_if_another_node_goes_on(mortal, client, monkeypatch):
