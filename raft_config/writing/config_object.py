@@ -124,18 +124,19 @@ class DeclaredConfig(Reader):
         )
         return self.update({}, reset=names, expected=expected, **options)
 
-    def _switch_off(self, name: str, **options: Unpack[SettingOptions]) -> int:
+    def _switch_off(self, name: str, *more_names: str, **options: Unpack[SettingOptions]) -> int:
         """Off for everybody, until `resume`. Its conditions are kept.
 
-        A flag is false meanwhile; another setting has its value for everybody else.
+        A flag is false meanwhile; another setting has its value for everybody else. Several
+        settings are switched off in one change: all of them, or none.
         """
         _check_options("switch_off", options, "SettingOptions", tolerated=_TIMES)
-        return int(_module(".proposals").switch(name, options, off=True))
+        return int(_module(".proposals").switch((name, *more_names), options, off=True))
 
-    def _resume(self, name: str, **options: Unpack[SettingOptions]) -> int:
+    def _resume(self, name: str, *more_names: str, **options: Unpack[SettingOptions]) -> int:
         """End a `switch_off`: the same visitors get the same values again."""
         _check_options("resume", options, "SettingOptions", tolerated=_TIMES)
-        return int(_module(".proposals").switch(name, options, off=False))
+        return int(_module(".proposals").switch((name, *more_names), options, off=False))
 
     @hides_secrets
     def compare_and_set(
@@ -308,13 +309,15 @@ class DeclaredConfig(Reader):
     async def aread(self, name: str, **options: Any) -> Any:
         return await sync_to_async(self.read)(name, **options)
 
-    async def _aswitch_off(self, name: str, **options: Unpack[SettingOptions]) -> int:
+    async def _aswitch_off(
+        self, name: str, *more_names: str, **options: Unpack[SettingOptions]
+    ) -> int:
         _check_options("aswitch_off", options, "SettingOptions", tolerated=_TIMES)
-        return await sync_to_async(self._switch_off)(name, **options)
+        return await sync_to_async(self._switch_off)(name, *more_names, **options)
 
-    async def _aresume(self, name: str, **options: Unpack[SettingOptions]) -> int:
+    async def _aresume(self, name: str, *more_names: str, **options: Unpack[SettingOptions]) -> int:
         _check_options("aresume", options, "SettingOptions", tolerated=_TIMES)
-        return await sync_to_async(self._resume)(name, **options)
+        return await sync_to_async(self._resume)(name, *more_names, **options)
 
     async def _arevert(
         self, index: int | Answer, *, force: bool = False, **options: Unpack[Options]

@@ -7,7 +7,7 @@ from dataclasses import replace
 from datetime import datetime
 from typing import Any
 
-from ..exceptions import ConflictError
+from ..exceptions import ConflictError, InvalidCommandError
 from ..live.cache import latest
 from ..live.tracebacks import hides_secrets
 from ..schema.strict_json import plain_value
@@ -63,13 +63,18 @@ def propose(
     )
 
 
-def switch(name: str, options: SettingOptions, *, off: bool) -> int:
+def switch(names: Sequence[str], options: SettingOptions, *, off: bool) -> int:
     expected_index = options.pop("expected_index", None)
+    if expected_index is not None and len(names) > 1:
+        raise InvalidCommandError(
+            "expected_index is the index of one setting. Leave it out, or name only that setting."
+        )
 
     def make_plan() -> ChangePlan:
-        plan = plan_switch(name, off=off)
+        plan = plan_switch(*names, off=off)
         if expected_index is None:
             return plan
+        (name,) = names
         return replace(plan, expected={name: _index_of_value(name, expected_index)})
 
     return propose_plan(make_plan, options).index

@@ -281,3 +281,12 @@ def test_stale_does_not_list_a_request_as_a_scheduled_change(deploy):
     ask(PRICE=12)
     deploy({"PRICE": None})
     assert run("stale", "--json").json == {"stale": ["PRICE"], "renamed": {}}
+
+
+def test_several_flags_go_off_at_once_but_wait_together_to_be_resumed(deploy, bob):
+    deploy({"WALLET": Setting(True, group="Payment")})
+    assert run("switch-off", "WALLET", "CARDS").code == 0
+    asked = run("resume", "WALLET", "CARDS", "--user=ada", "--comment=Repaired", "--json")
+    assert (asked.code, config.WALLET, config.CARDS) == (7, False, False)
+    approvals.approve(asked.json["change_request"], user=bob)
+    assert (config.WALLET, config.CARDS) == (True, True)

@@ -2,7 +2,8 @@
 
 import pytest
 
-from raft_config import Conditional, config
+from raft_config import Conditional, Setting, config, history
+from raft_config.live.cache import latest
 
 from .conftest import run
 
@@ -36,3 +37,74 @@ def test_set_says_who_does_not_get_the_value():
         "OPEN": ["OPEN stays switched off for everybody until it is resumed."]
     }
     assert "stays switched off" in run("reset", "OPEN").lines[-1]
+
+
+class TestSeveralNames:
+    @pytest.fixture(autouse=True)
+    def _flags(self, node, update_raft_config):
+        flags = {name: Setting(True) for name in "ABC"}
+        update_raft_config(SETTINGS=flags | {"LIMIT": Setting(5)})
+
+    def switched_off(self):
+        return "".join(name for name in "ABC" if config.is_switched_off(name))
+
+    def test_one_undo_takes_back_all_except_what_was_off_before(self):
+        run("switch-off", "B")
+        *values, ending, remark = run("switch-off", "C", "B", "A").lines
+        index = latest().version
+        assert [line[:9] for line in values] == ["C = false", "B = false", "A = false"]
+        assert ending == f"Switched off (index {index})"
+        assert (remark, self.switched_off()) == ("Already switched off before: B", "ABC")
+        assert run("revert", index).code == 0
+        assert self.switched_off() == "B"
+
+    def test_resume_is_one_change_too(self):
+        assert run("switch-off", "A", "C").lines[2:] == [f"Switched off (index {latest().version})"]
+        lines = run("resume", "A", "B", "C").lines
+        assert lines[3:] == [f"Resumed (index {latest().version})", "Not switched off before: B"]
+        assert self.switched_off() == ""
+        run("revert", latest().version)
+        assert self.switched_off() == "AC"
+
+    @pytest.mark.parametrize(
+        ("words", "ending"),
+        [
+            ("resume B C", "None of them was switched off"),
+            ("resume B", "It was not switched off"),
+            ("switch-off A", "Switched off"),
+        ],
+    )
+    def test_last_line_if_nothing_had_to_change(self, words, ending):
+        run("switch-off", "A")
+        assert run(*words.split()).lines[-1].startswith(f"{ending} (index ")
+
+    @pytest.mark.parametrize(
+        ("words", "cause"),
+        [
+            ("switch-off B TYPO C", "There is no setting TYPO."),
+            ("switch-off B LIMIT C", "LIMIT cannot be switched off"),
+            ("resume A TYPO", "There is no setting TYPO."),
+        ],
+    )
+    def test_one_bad_name_changes_nothing(self, words, cause):
+        run("switch-off", "A")
+        ended = run(*words.split())
+        assert ended.error.startswith(cause)
+        assert (ended.code, self.switched_off()) == (1, "A")
+
+    def test_dry_run_shows_each_and_changes_nothing(self):
+        changes = run("switch-off", "A", "B", "--dry-run", "--json").json["changes"]
+        assert list(changes) == ["A", "B"]
+        assert not history.changes()
+
+    def test_json_has_the_first_name_and_each_name_once(self):
+        data = run("switch-off", "B", "A", "B", "--json").json
+        assert (data["name"], data["names"], data["switched_off"]) == ("B", ["B", "A"], True)
+        data = run("resume", "A", "--json").json
+        assert (data["name"], data["names"], data["switched_off"]) == ("A", ["A"], False)
+
+    def test_retry_gets_the_same_answer_unless_it_names_more(self):
+        first = run("switch-off", "A", "B", "--request-id=incident")
+        assert run("switch-off", "A", "B", "--request-id=incident") == first
+        assert run("switch-off", "A", "B", "C", "--request-id=incident").code != 0
+        assert self.switched_off() == "AB"

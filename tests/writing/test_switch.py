@@ -11,7 +11,7 @@ from django.contrib.auth.models import User
 from django.core.exceptions import ValidationError
 from django.utils import timezone, translation
 
-from raft_config import Conditional, config, history
+from raft_config import Conditional, config, history, rollouts
 from raft_config.exceptions import InvalidCommandError, InvalidImportError
 from raft_config.exchange.import_export import export, plan_import
 from raft_config.live.explanation import explain
@@ -235,3 +235,47 @@ def test_setting_that_became_a_secret_is_masked_and_can_be_resumed(declare):
 def test_project_may_have_a_setting_with_the_name_of_a_method(declare):
     declare(resume=Setting("cv.pdf"))
     assert config.resume == "cv.pdf"
+
+
+def test_several_settings_are_switched_in_one_change():
+    def names_at(index):
+        return {change.name for change in history.changes() if change.index == index}
+
+    names = {"CHECKOUT", "SEARCH"}
+    assert names_at(config.switch_off(*names)) == names
+    assert names_at(config.resume(*names)) == names
+    assert names_at(asyncio.run(config.aswitch_off(*names))) == names
+    assert names_at(asyncio.run(config.aresume(*names))) == names
+
+
+def test_name_may_be_given_as_a_keyword():
+    index = config.switch_off(name="SEARCH")
+    assert config.SEARCH is False
+    config.resume(name="SEARCH", expected_index=index)
+    assert config.SEARCH is True
+
+
+def test_several_settings_stay_on_if_the_call_is_refused():
+    with pytest.raises(InvalidCommandError, match="HIDDEN"):
+        config.switch_off("SEARCH", "HIDDEN")
+    with pytest.raises(InvalidCommandError, match="the index of one setting"):
+        config.switch_off("SEARCH", "CHECKOUT", expected_index=0)
+    assert config.SEARCH is True
+
+
+def test_one_undo_brings_back_a_renamed_flag_a_rollout_and_a_temporary_value(declare):
+    config.set("CHECKOUT", HALF)
+    declare(CHECKOUT=None, PAY=Setting(False, renamed_from="CHECKOUT"), SALE=Setting(False))
+    rollouts.start("SEARCH", False, [("50 %", "1d")])
+    config.set("SALE", True, expires_at=soon())
+    names = ("PAY", "SEARCH", "SALE")
+    visitors = [having(name) for name in names]
+    scheduled = history.scheduled()
+    assert all(visitors)
+
+    index = config.switch_off(*names)
+    assert not any(having(name) for name in names)
+    config.revert(index)
+
+    assert [having(name) for name in names] == visitors
+    assert history.scheduled() == scheduled
