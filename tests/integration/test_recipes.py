@@ -4,12 +4,15 @@ import json
 import re
 import shlex
 import shutil
+import sys
+from contextlib import contextmanager
 from importlib.util import find_spec
 from pathlib import Path
 
 import django
 import pytest
 
+from ..installed.site import eventually, stop
 from ..support.project import ROOT, Project
 
 pytestmark = pytest.mark.long
@@ -113,6 +116,64 @@ def test_settings_of_staging_reach_production_and_the_others_stay(copy):
     found = json.loads(production.run("django", "shell", "-v0", "-c", program))
     wanted = {"WARRANTY_MONTHS": 36, "SIZES": ["XL"], "MAINTENANCE": False, "API_RATE": 5}
     assert {name: found[name] for name in wanted} == wanted
+
+
+CELERY_APP = """
+from celery import Celery
+from celery.signals import after_task_publish
+
+app = Celery("shop", broker="memory://")
+app.config_from_object("django.conf:settings", namespace="CELERY")
+app.conf.beat_schedule["other"] = {"task": "other", "schedule": 1}
+app.conf.beat_sync_every = 3  # beat then reads its jobs back from its file
+
+@after_task_publish.connect
+def record(sender, **kwargs):
+    with open("sent", "a") as sent:
+        print(sender, file=sent)
+"""
+SYNC = "shop.tasks.sync_stock"
+
+
+@contextmanager
+def running_beat(site):
+    command = [sys.executable, "-m", "celery", "-A", "shop.celery", "beat", "--loglevel=debug"]
+    site.write("beat.log", "")
+    log = site.folder / "beat.log"
+    process = site.start_process(command, log=log, start_new_session=True)
+    try:
+        eventually(lambda: "Waking up" in log.read_text(), "Beat did not start.")
+        yield
+    finally:
+        stop(process)
+
+
+def test_beat_follows_a_live_interval_and_goes_on_with_its_other_jobs(copy):
+    def sent():
+        return (site.folder / "sent").read_text().split()
+
+    def tasks_until(task, count):
+        """What beat sends from now on, until it has sent `task` that often."""
+        start = len(sent())
+        eventually(lambda: sent()[start:].count(task) >= count, f"Beat does not send {task}.")
+        return sent()[start:]
+
+    site = copy()
+    site.write("shop/celery.py", CELERY_APP)
+    site.write("sent", "")
+    with running_beat(site):
+        assert SYNC not in tasks_until("other", 8)
+        site.run("django", "raft_config", "set", "SYNC_SECONDS=1")
+        assert "other" in tasks_until(SYNC, 3)
+        site.run("django", "raft_config", "set", "SYNC_SECONDS=3600")
+        tasks_until("other", 2)
+        assert SYNC not in tasks_until("other", 8)
+
+    # After a restart, and without another job that wakes beat up.
+    site.write("shop/celery.py", CELERY_APP + 'del app.conf.beat_schedule["other"]')
+    with running_beat(site):
+        site.run("django", "raft_config", "set", "SYNC_SECONDS=1")
+        assert "other" not in tasks_until(SYNC, 2)
 
 
 OPTIONS = """
