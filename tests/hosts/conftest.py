@@ -7,12 +7,14 @@ import shutil
 import sys
 from collections.abc import Iterator
 from contextlib import ExitStack
+from pathlib import Path
 
 import pytest
 
-from tests.installed.conftest import built, python  # noqa: F401 - fixtures
+from tests.installed.conftest import Built, built, python  # noqa: F401 - fixtures
 
 from .network import Network, NotAllowedError, isolated_network
+from .servers import Servers, running
 
 PROGRAMS = {"ip": "iproute2", "ss": "iproute2", "nft": "nftables", "nginx": "nginx"}
 
@@ -30,3 +32,14 @@ def network() -> Iterator[Network]:
         except NotAllowedError:
             pytest.skip("it needs the right to make network namespaces (SYS_ADMIN and NET_ADMIN)")
         yield made
+
+
+@pytest.fixture(scope="module")
+def servers(
+    network: Network,
+    python: Path,  # noqa: F811 - a fixture
+    built: Built,  # noqa: F811 - a fixture
+    tmp_path_factory: pytest.TempPathFactory,
+) -> Iterator[Servers]:
+    with running(network, python, built.wheel, tmp_path_factory.mktemp("hosts")) as started:
+        yield started

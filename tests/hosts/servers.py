@@ -16,7 +16,7 @@ from benchmarks.nodes import wait_for
 from tests.e2e.databases import sqlite_rows
 from tests.faults.observed import ObservedCluster
 from tests.installed.machines import COPY, PAGE, SECRET, Machine, make_stand_ins, write_files
-from tests.installed.site import ROOT, Site, blocks, eventually, follow
+from tests.installed.site import ROOT, Site, blocks, eventually
 
 from .firewall import unacknowledged_bytes
 from .network import ADDRESSES, Network
@@ -50,11 +50,13 @@ class Servers(ObservedCluster):
 
     database = "sqlite"
 
-    def __init__(self, network: Network, machines: dict[str, Machine], private: Path) -> None:
+    def __init__(self, network: Network, machines: dict[str, Machine], project: Site) -> None:
+        private = project.folder / "private"
         (secret,) = re.findall(r"RAFT_SECRET=(.+)", (private / "node.env").read_text())
         super().__init__(secret, certificate=private / "tls.pem")
         self.network = network
         self.machines = machines
+        self.project = project
 
     @property
     def node_ids(self) -> list[str]:
@@ -92,7 +94,9 @@ def running(
     make_stand_ins(stand_ins, machines=folder / "machines", wheel=wheel, python=python)
     machines = {host: Machine(folder / "machines" / host, stand_ins) for host in ADDRESSES}
     project = Site.start(python, folder / "project")
-    _copy_to_machines(project, stand_ins)
+    project.environment["PATH"] = f"{stand_ins}:{project.environment['PATH']}"
+    _copy_to_machines(project)
+    servers = Servers(network, machines, project)
     with ExitStack() as services:
         for host, machine in machines.items():
             with network.on(host):
@@ -103,26 +107,25 @@ def running(
             machine.environment["MUTANT"] = mutant
             with network.on(host):
                 services.enter_context(machine.running())
-        servers = Servers(network, machines, project.folder / "private")
         eventually(servers.is_healthy, "The three nodes did not become healthy.")
         yield servers
 
 
-def _copy_to_machines(project: Site, stand_ins: Path) -> None:
+def _copy_to_machines(project: Site) -> None:
     """Steps 1 to 4 of the page."""
     project.append("settings.py", WORKLOAD)
-    write_files(project.folder, _with_addresses)
-    environment = project.environment | {"PATH": f"{stand_ins}:{project.environment['PATH']}"}
+    write_files(project.folder, with_addresses)
 
     (make_secrets,) = blocks(PAGE, SECRET, "console")
-    follow(_with_addresses(make_secrets.replace("DNS:", "IP:")), project.folder, environment)
+    project.follow(with_addresses(make_secrets))
     with (project.folder / "private" / "node.env").open("a") as variables:
         variables.write(f"RAFT_KEY={secrets.token_urlsafe(32)}\n")
         variables.write("DATA_DIR=/srv/shop\n")  # where the workload's settings put a log
 
     (copy,) = blocks(PAGE, COPY, "console")
-    follow(copy, project.folder, environment)
+    project.follow(copy)
 
 
-def _with_addresses(text: str) -> str:
+def with_addresses(text: str) -> str:
+    text = text.replace("DNS:", "IP:")
     return re.sub(r"\b([abc])\.example\.com", lambda name: ADDRESSES[name[1]], text)

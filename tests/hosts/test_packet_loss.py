@@ -2,29 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from pathlib import Path
-
 import pytest
 
 from tests.faults.run import make_run
 from tests.faults.sessions import direct_session
-from tests.installed.conftest import Built
 
 from .faults import LOSSES, PacketLoss
 from .firewall import Drop
-from .network import Network
-from .servers import Servers, running
+from .servers import Servers
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long]
-
-
-@pytest.fixture(scope="module")
-def servers(
-    network: Network, python: Path, built: Built, tmp_path_factory: pytest.TempPathFactory
-) -> Iterator[Servers]:
-    with running(network, python, built.wheel, tmp_path_factory.mktemp("hosts")) as started:
-        yield started
 
 
 @pytest.mark.parametrize("name", LOSSES)

@@ -9,16 +9,18 @@ from __future__ import annotations
 import os
 import re
 import shlex
+import signal
 import subprocess
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
-from .site import ROOT, Site, blocks, follow, stop
+from .site import ROOT, Site, blocks, eventually, follow, stop
 
 PAGE = "docs/three-servers.md"
 HEADINGS = re.findall(r"^## (.+)$", (ROOT / PAGE).read_text(encoding="utf-8"), re.MULTILINE)
-_, SHORT, _, SETTINGS, FILES, SECRET, COPY, INSTALL, START, AGREE, VALUES, UPGRADE, _ = HEADINGS
+_, SHORT, _, SETTINGS, FILES, SECRET, COPY, INSTALL, START, AGREE = HEADINGS[:10]
+VALUES, UPGRADE, RENEW, _ = HEADINGS[10:]
 STAND_INS = {
     **dict.fromkeys(("apt-get", "useradd", "chown", "systemctl"), "exit 0"),
     "sudo": 'exec "$@"',
@@ -87,6 +89,16 @@ class Machine:
 
     def is_healthy(self) -> bool:
         return self.manage("raft_status").returncode == 0
+
+    def reload_nginx(self) -> None:
+        """Like `systemctl reload nginx`, but also wait until the old connections are closed."""
+        master = (self.root / "nginx.pid").read_text().strip()
+        children = Path(f"/proc/{master}/task/{master}/children")
+        old_workers = set(children.read_text().split())
+        os.kill(int(master), signal.SIGHUP)
+        eventually(
+            lambda: old_workers.isdisjoint(children.read_text().split()), "nginx did not reload."
+        )
 
     @contextmanager
     def running(self) -> Iterator[None]:
