@@ -71,11 +71,11 @@ RUN_BY_THEIR_OWN_TEST = {
     "docs/openfeature.md": ("cli/test_pages.py", 2),
     "docs/operations.md": ("cluster/test_page.py", 8),
     "docs/quickstart.md": ("installed/test_quickstart.py", 5),
-    "docs/recipes.md": ("integration/test_recipes.py", 23),
+    "docs/recipes.md": ("integration/test_recipes.py", 25),
     "docs/removing.md": ("cli/test_moving.py", 6),
     "docs/rollouts.md": ("cli/test_pages.py", 4),
     "docs/testing.md": ("integration/test_project_tests.py", 3),
-    "docs/three-servers.md": ("installed/test_three_servers.py", 19),
+    "docs/three-servers.md": ("installed/test_three_servers.py", 23),
     "docs/webhooks.md": ("notify/test_page.py", 2),
     "docs/waffle.md": ("cli/test_moving.py", 12),
 }
@@ -84,6 +84,7 @@ RUN_BY_THEIR_OWN_TEST = {
 NOT_RUN = {
     "$ .venv/bin/python -m demo_site manage a raft_config rollout": "e2e/test_tour.py types it",
     "pip install path/to": "tests/installed installs what it has built, tests/e2e starts the demo",
+    "# haproxy.cfg": "hosts/test_load_balancer.py gives it to HAProxy",
     " editor            node b": "a drawing",
     '{"status": "no values"': "an answer; cluster/test_behind.py gets such answers",
 }
@@ -163,6 +164,7 @@ def test_page_about_the_project_runs_from_top_to_bottom(
     version_file = {"VERSION_FILE": str(tmp_path / "version")}
     if "<!-- given: a flag with rules -->" in (ROOT / page).read_text():
         declared["NEW_CHECKOUT"] = Setting(False)
+        declared["NEW_SEARCH"] = Setting(True)
         with override_settings(RAFT_CONFIG=names["RAFT_CONFIG"] | version_file):
             config.set("NEW_CHECKOUT", Conditional(False, {"staff": True, "10 %": True}))
     for where, language, code in blocks(page):
