@@ -28,10 +28,13 @@ from ..schema.conditions import Clause, Condition
 from ..schema.conditions.conditional import quoted_operand
 from ..schema.conditions.phrases import audience, phrase, quoted_if_word, short_list
 from ..schema.differences import NEW, OLD, SAME, Part, difference, shortened
+from ..schema.lists import in_quotes_if_needed
 from .comparison import MAX_SHORT, DisplayValue, Side, edited_rules, side_of
 
 MAX_EDITED_LIST: Final = 36
 """How many characters of an edited list are enough to tell which list it is: one UUID."""
+MAX_RULE_VALUE: Final = 32
+"""How many characters are shown of an edited rule's value, which has not changed."""
 SAME_BEGINNING_CHARACTERS: Final = 10
 """How many characters of their common prefix are shown when two long values are truncated."""
 
@@ -239,19 +242,23 @@ class _Summarizer:
                 earlier = edited[rule]
                 kept.append(earlier)
                 del removed[earlier]
-                yield from self._describe_edited_rule(earlier.condition, rule.condition)
+                yield from self._describe_edited_rule(earlier.condition, rule.condition, value)
             else:
                 who = self._audience(rule.condition)
                 facts = {"who": who, "value": self.style.value(value.text, NEW)}
                 yield _Statement(_("added %(who)s: %(value)s"), facts)
-        for rule in removed:
-            yield _Statement(_("removed %(what)s"), {"what": self._audience(rule.condition)})
+        for rule, value in removed.items():
+            removal = _Statement(_("removed %(what)s"), {"what": self._audience(rule.condition)})
+            excludes = self._turns_flag(value, on=False)
+            yield self._with_value(removal, value) if excludes else removal
         if kept != [rule for rule in old.rules if rule not in removed]:
             yield _Statement(_("rules reordered"))
         if old.salt and new.salt and old.salt != new.salt:
             yield _Statement(_("visitors reassigned to the shares"))
 
-    def _describe_edited_rule(self, old: Condition, new: Condition) -> Iterator[_Statement]:
+    def _describe_edited_rule(
+        self, old: Condition, new: Condition, value: DisplayValue
+    ) -> Iterator[_Statement]:
         """Describe what each of a rule's lists gained and lost, and then any other edit."""
         described = list(old.clauses)
         for place, (before, after) in enumerate(zip(old.clauses, new.clauses, strict=True)):
@@ -261,9 +268,24 @@ class _Summarizer:
                 others = [clause for clause in new.clauses if clause is not after]
                 who = self.style.mark(audience(Condition((after, *others)), MAX_EDITED_LIST))
                 change = self._list_change(before.operands, after.operands)
-                yield _Statement(_("for %(who)s: %(change)s"), {"who": who, "change": change})
+                edit = _Statement(_("for %(who)s: %(change)s"), {"who": who, "change": change})
+                yield edit if self._turns_flag(value, on=True) else self._with_value(edit, value)
         if tuple(described) != new.clauses:
-            yield self._describe_edit(Condition(tuple(described)), new)
+            edit = self._describe_edit(Condition(tuple(described)), new)
+            yield self._with_value(edit, value) if self._turns_flag(value, on=False) else edit
+
+    def _turns_flag(self, value: DisplayValue, *, on: bool) -> bool:
+        """Whether a rule with this value turns a flag on, as readers assume, or off."""
+        setting = self.after.setting
+        if setting is None or not setting.is_flag:
+            return False
+        return value.text == self.style.write(setting, on)
+
+    def _with_value(self, statement: _Statement, value: DisplayValue) -> _Statement:
+        """Add the value, without which “added gerd” could mean that he is in, or out."""
+        written = self.style.value(shorten(value.text, MAX_RULE_VALUE))
+        remark = self.style.fill(_("(rule value: %(value)s)"), value=written)
+        return _Statement(f"{statement.template} %(remark)s", {**statement.facts, "remark": remark})
 
     def _list_change(self, old: Sequence[str], new: Sequence[str]) -> str:
         # A name that was listed twice, and is now listed once, has not been removed.
@@ -344,8 +366,10 @@ class _Summarizer:
     def _write_items(self, setting: Setting[Any], items: list[Any]) -> str:
         written = self.style.write(setting, items)
         texts = [str(item) for item in items]
-        are_bare = written == ", ".join(texts)  # not masked, quoted, labelled or written as JSON
-        if are_bare and self.style.quotes_words:
+        typed = [in_quotes_if_needed(text) for text in texts]
+        # Otherwise they are masked, labelled or written as JSON.
+        are_plain = written in (", ".join(texts), setting.items.on_one_line(typed))
+        if are_plain and self.style.quotes_words:
             return ", ".join(map(quoted_if_word, texts))
         return written
 

@@ -88,7 +88,7 @@ def last(name):
             "SIZE",
             (20, {"user is ada": 1}),
             (20, {"user is one of ada, bob": 1}),
-            "For ada, bob: added “bob”",
+            "For ada, bob: added “bob” (rule value: 1)",
         ),
         (
             "SIZE",
@@ -100,7 +100,7 @@ def last(name):
             "SIZE",
             (20, {f"user is one of {USERS}": 1}),
             (20, {f"user is one of {USERS}, eve": 1}),
-            "For customer0, customer1, customer2, … (31 in all): added “eve”",
+            "For customer0, customer1, customer2, … (31 in all): added “eve” (rule value: 1)",
         ),
         (
             "FLAG",
@@ -182,6 +182,42 @@ def test_edit_of_a_list_has_the_same_words_for_each_attribute_and_length(start, 
 )
 def test_edit_of_a_list_claims_only_what_happened(old, new, sentence):
     assert edit_of_rule(old, new, Style(width=42)) == sentence
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "sentence"),
+    [
+        ("user is ann", "user is ann, gerd", "For ann, gerd: added “gerd”"),
+        ("user is ann", "user is gerd", "Rule user is ann → user is gerd"),
+        ("5 %", "9 %", "Share 5 % → 9 %"),
+        ("user is gerd", "staff", "Added staff: off; removed gerd"),
+    ],
+)
+def test_edit_of_a_rule_that_excludes_names_its_value(old, new, sentence):
+    before = stored("FLAG", (True, {old: False}))
+    after = stored("FLAG", (True, {new: False}))
+    assert summarize("FLAG", before, after) == f"{sentence} (rule value: off)"
+
+
+def test_value_of_an_edited_rule_is_cut_and_escaped():
+    before = stored("NOTE", ("", {"user is a": "<" * 40}))
+    after = stored("NOTE", ("", {"user is a, b": "<" * 40}))
+    assert f">{'&lt;' * 32}…<" in summarize("NOTE", before, after, HtmlStyle())
+
+
+def test_text_that_reads_like_a_flag_is_named_too():
+    before = stored("NOTE", ("", {"user is a": "on"}))
+    after = stored("NOTE", ("", {"user is a, b": "on"}))
+    assert summarize("NOTE", before, after).endswith("(rule value: on)")
+
+
+def test_items_of_a_list_all_get_the_same_quotes(update_raft_config):
+    setting = Setting(["Bern"])
+    update_raft_config(SETTINGS={"STOPS": setting})
+    others = USERS.split(", ")
+    old = setting.encode([*others, "Bern"])
+    new = setting.encode([*others, "Basel", "Gießen, Bahnhof"])
+    assert summarize("STOPS", old, new) == "Added “Basel”, “Gießen, Bahnhof”; removed “Bern”"
 
 
 def test_language_is_not_read_as_a_word_of_the_sentence():
