@@ -40,7 +40,7 @@ def test_each_state_is_one_line_with_one_action_and_has_its_filter(
     assert {name: words(cell) for name, cell in busy.items()} == {
         "RECOMMENDATIONS": "Taken back by the guard · Off for everybody See why",
         "VAT": "19 · ada requests 21 Approve or decline",
-        "NEW_CHECKOUT": "On for Beta testers and 25 % Switch off",
+        "NEW_CHECKOUT": "On for Beta testers and for 25 % Switch off",
         "NEW_SEARCH": "Rolling out: 10 %, step 2 of 3 Switch off",
         "LIVE_CHAT": "Switched off for everybody Resume",
         "DISCOUNT": "40 for Wholesale, else 30 Give everybody 30",

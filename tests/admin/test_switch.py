@@ -29,7 +29,7 @@ def state(editor):
 @pytest.mark.parametrize(
     ("name", "value", "expected"),
     [
-        ("OPEN", HALF, ["On for staff and 50 %"]),
+        ("OPEN", HALF, ["On for staff and for 50 %"]),
         ("OPEN", Conditional(False, {"group is A": True}), ["On for A"]),
         ("OPEN", Conditional(False, {'group is "Sales, EU", B': True}), ["On for “Sales, EU”, B"]),
         ("OPEN", Conditional(False, {"staff": False}), ["Off for everybody"]),
@@ -56,7 +56,7 @@ def test_row_with_conditions_shows_its_state(editor, name, value, expected):
 def test_state_is_in_the_language_of_the_reader(editor, settings):
     config.set("OPEN", Conditional(False, {"staff": True, "language is de and 5 %": True}))
     settings.LANGUAGE_CODE = "de"
-    assert state(editor) == ["An für Mitarbeiter und „Sprache ist de und 5 %“"]
+    assert state(editor) == ["An für Mitarbeiter und für „Sprache ist de und 5 %“"]
     assert "„Sprache ist de und 5 %“: an" in editor.text(HISTORY)
 
 
@@ -138,7 +138,7 @@ def test_viewer_sees_the_state_and_cannot_switch(editor, staff):
     config.set("OPEN", HALF)
     viewer = staff("view_group_orders")
     text = viewer.text(LIST)
-    assert ("On for staff and 50 %" in text, "Switch off" in text) == (True, False)
+    assert ("On for staff and for 50 %" in text, "Switch off" in text) == (True, False)
     viewer.post(OFF + "OPEN", button_form(viewer), status=403)
     viewer.get(RESUME + "OPEN", status=403)
     viewer.get(OFF + "SITE_NAME", status=404)

@@ -75,11 +75,17 @@ def _in_order(conditional: Conditional, write: Callable[[Any], str]) -> str:
 
 
 def audiences(conditions: Sequence[str]) -> str:
-    """Who the first few conditions are for, and how many more there are."""
+    """Who the first few conditions are for, and how many more there are. It follows “for”."""
     named = []
     for text in conditions[:MAX_NAMED]:
         who = audience(parse_condition(text))
         named.append(isolated(who))
     if more := len(conditions[MAX_NAMED:]):
         named.append(ngettext("%(more)d more", "%(more)d more", more) % {"more": more})
-    return joined(named).replace(" %", "\N{NO-BREAK SPACE}%")
+        line = joined(named)
+    else:
+        # With a plain "and", two rules would read like the one rule “staff and 25 %”.
+        line, *others = named
+        for who in others:
+            line = _("%(first)s and for %(second)s") % {"first": line, "second": who}
+    return line.replace(" %", "\N{NO-BREAK SPACE}%")
