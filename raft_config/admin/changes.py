@@ -102,6 +102,8 @@ class RequestRow(ChangeRow):
     status: str = ""
     effect: str = ""
     is_answered: bool = False
+    edits: Sequence[ValueStep] = ()
+    """The settings that are shown as a difference. Those in `steps` show only their new value."""
 
 
 def request_rows(

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Sequence
-from functools import partial
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+from functools import cache, partial
 from typing import Final
 
 from django.contrib import messages
@@ -19,15 +20,17 @@ from ...state_machine.requests import DECISIONS
 from ...writing.admitting.authors import is_author
 from ...writing.answering.outcomes import WriteOutcome
 from ...writing.building.command_builder import Author
+from ...writing.forecasting.change_effects import effects_of
 from ...writing.forecasting.consequences import ConsequenceKind
 from ...writing.forecasting.differences import Difference
+from ...writing.forecasting.trial import Present
 from ..base import PageAdmin
 from ..bylines import author_of, sentences_of_request
-from ..changes import request_rows
+from ..changes import RequestRow, request_rows
 from ..problems import PageProblem, not_found
 from ..saving import SavingView
 from ..times import with_zone
-from ..value_steps import coming_step
+from ..value_steps import coming_step, step_of
 from ..wording import WORDING
 
 LAST_EVENTS: Final = 20
@@ -44,18 +47,44 @@ def list_page(page: PageAdmin, request: HttpRequest) -> HttpResponseBase:
     ]
     waiting = requests.open_requests()
     outdated = requests.outdated_reasons(waiting, user)
+    present = cache(Present)  # read at most once, and only if a request has names
     waiting_rows = []
+    to_approve = 0
     for change_request in waiting:
         for row in request_rows([(change_request.number, change_request)], user):
             may_approve = requests.may_approve(user, change_request)
-            waiting_rows.append((row, outdated[change_request.number], may_approve))
+            why_outdated = outdated[change_request.number]
+            shown = row if why_outdated else _with_edits(row, change_request, present)
+            waiting_rows.append((shown, why_outdated, may_approve))
+            if may_approve and not why_outdated:
+                to_approve += 1
     return page.render(
         request,
         "requests",
         _("Requests"),
+        to_approve=to_approve,
         waiting=waiting_rows,
         closed=list(request_rows(closed, user)),
     )
+
+
+def _with_edits(
+    row: RequestRow, request: ChangeRequest, present: Callable[[], Present]
+) -> RequestRow:
+    """Compare the requested rules and lists with those that they would replace.
+
+    The new value alone does not show which names are added and removed.
+    """
+    command = request.command
+    names = {step.name for step in row.steps if step.has_rules or step.is_list}
+    if not names or isinstance(command, CancelSchedule):
+        return row
+    if (command.apply_at or 0) <= time.time():  # a late approval takes effect at once
+        command = replace(command, apply_at=None)
+    differences = effects_of(command, present()).differences
+    edits = [step_of(*difference) for difference in differences if difference.name in names]
+    other_steps = [step for step in row.steps if step.name not in names]
+    return replace(row, steps=other_steps, edits=edits)
 
 
 class RequestPage(SavingView):
