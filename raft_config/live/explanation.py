@@ -318,7 +318,12 @@ def find_user(username: str, reader: Any = None) -> Any:
         return None
 
 
-def described_visitor(username: str | None, known: Iterable[str], reader: Any = None) -> Visitor:
+def described_visitor(
+    username: str | None,
+    known: Iterable[str],
+    reader: Any = None,
+    visitor_class: type[Visitor] = Visitor,
+) -> Visitor:
     """Build a visitor from a username and strings like "country=CH". See `find_user`.
 
     Raises InvalidCommandError for an unknown user or a malformed attribute.
@@ -330,4 +335,4 @@ def described_visitor(username: str | None, known: Iterable[str], reader: Any = 
     user = find_user(username, reader) if username else None
     if username and user is None:
         raise InvalidCommandError(noop("There is no user %(name)s."), name=username)
-    return Visitor(None, user=user, **{name: value for name, _sign, value in pairs})
+    return visitor_class(None, user=user, **{name: value for name, _sign, value in pairs})

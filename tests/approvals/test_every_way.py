@@ -142,7 +142,7 @@ OTHERS = {
         *("proposals.read_index", "proposals.read_latest"),
         *("admin storedvalue_export", "admin storedvalue_requests", "admin change_changelist"),
         *("admin change_diff", "admin scheduledchange_changelist"),
-        *("admin request_changelist", "admin storedvalue_progress"),
+        *("admin request_changelist", "admin storedvalue_progress", "admin storedvalue_lookup"),
     ),
     "answers a request": (
         *("cli approve", "cli decline", "cli withdraw"),

@@ -7,7 +7,7 @@ admin's rule builder: “ann, bob, cyd, … (5,000 in all)”.
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import Final
 
 from django.utils.formats import number_format
@@ -71,6 +71,18 @@ def short_list(
     named = ", ".join(fitting[:max_named])
     count = _("(%s in all)") % number_format(len(names), force_grouping=True)
     return f"{named}, … {count}"
+
+
+def with_short_lists(sentence: str, conditions: Iterable[Condition]) -> str:
+    """Cut each list of these conditions, wherever the sentence quotes it in full."""
+    lists = {}
+    for condition in conditions:
+        for clause in condition.comparisons:
+            if len(clause.operands) > MAX_NAMED:
+                lists[clause.listed] = short_list(clause.operands, MAX_AUDIENCE, MAX_NAMED)
+    for whole in sorted(lists, key=len, reverse=True):  # one list may contain another
+        sentence = sentence.replace(whole, lists[whole])
+    return sentence
 
 
 def has_long_list(condition: Condition, length: int) -> bool:

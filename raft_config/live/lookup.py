@@ -1,0 +1,86 @@
+"""What one visitor gets from each of many settings, when somebody else asks on their behalf.
+
+This builds on `explain`, but does not guess what only the visitor's own request could tell.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Mapping
+from dataclasses import replace
+from functools import cached_property
+from typing import Any
+
+from django.utils.translation import gettext as _
+
+from ..schema.conditions import parse_condition
+from .explanation import Explanation, explain
+from .visitors import Visitor
+
+logger = logging.getLogger("raft_config")
+
+
+class AbsentVisitor(Visitor):
+    """A visitor who has not sent the current request, and so does not share its language.
+
+    A function of the project that fails is called and logged once, not once for each setting.
+    """
+
+    _context_error: Exception | None = None
+
+    @cached_property
+    def _errors(self) -> dict[str, Exception]:
+        """The error of each attribute that could not be found."""
+        return {}
+
+    def attribute(self, name: str) -> Any:
+        if name == "language" and not self._known.get(name):
+            self.unavailable |= {name}
+            return None
+        if name not in self._errors:
+            try:
+                return super().attribute(name)
+            except Exception as error:
+                if error not in self._errors.values():
+                    logger.exception("The attribute %s cannot be found for this visitor", name)
+                self._errors[name] = error
+        self.has_failed = True
+        return None
+
+    def _project_attributes(self) -> Mapping[str, Any]:
+        if self._context_error is not None:
+            raise self._context_error
+        try:
+            return super()._project_attributes()
+        except Exception as error:
+            self._context_error = error
+            raise
+
+
+def look_up(name: str, visitor: Visitor) -> Explanation:
+    """Like `explain`, for an `AbsentVisitor`. The value means nothing unless it `is_certain`."""
+    visitor.has_failed = False  # the failure was that of another setting
+    explanation = explain(name, visitor)
+    if visitor.has_failed:
+        return replace(explanation, is_certain=False)
+    deciding = [verdict.condition for verdict in explanation.verdicts if verdict.decides]
+    if explanation.is_certain and explanation.condition not in ("", *deciding):
+        # A rule such as "language is not de" only seems to hold, because the language is unknown.
+        return replace(explanation, condition="", reason=_("the same for every condition"))
+    return explanation
+
+
+def missing_attributes(explanation: Explanation, visitor: Visitor) -> list[str]:
+    """The unknown attributes of the rules that may decide. Call this right after `look_up`."""
+    if explanation.is_certain or visitor.has_failed:
+        return []
+    missing: set[str] = set()
+    for verdict in explanation.verdicts:
+        if verdict.decides:
+            break
+        condition = parse_condition(verdict.condition)
+        unknown = condition.attributes & visitor.unavailable
+        others = (clause for clause in condition.comparisons if clause.attribute not in unknown)
+        if unknown and all(clause.holds(visitor) for clause in others):
+            missing |= unknown
+    return sorted(missing)
