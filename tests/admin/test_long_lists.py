@@ -1,8 +1,10 @@
 """Where a page has no room for a rule's list, it gives the first names and their count."""
 
+from enum import Enum
+
 import pytest
 
-from raft_config import Conditional, config
+from raft_config import Conditional, Setting, config
 from raft_config.admin.value_steps import coming_step
 from raft_config.history.timeline_text import PLAIN
 from raft_config.live.setting_state import state_in
@@ -24,7 +26,7 @@ def test_message_after_save_and_history_name_what_was_added_and_removed(editor):
     config.set("LIMIT", Conditional(10, {CONDITION: 1}))
     editor.post(LIMIT, changed(editor.form(LIMIT), if__0=CONDITION.replace("abo007", "ben")))
     page = editor.text(LIST)
-    assert f"Saved: LIMIT: For {SHORT}: added “ben” and removed abo007." in page
+    assert f"Saved: LIMIT: For {SHORT}: added “ben” and removed abo007 (rule value: 1)." in page
     assert SUMMARY in page
     assert "added ben and removed abo007" in editor.text("/admin/raft_config/change/")
 
@@ -62,3 +64,20 @@ def test_value_with_a_long_list_still_says_that_it_is_switched_off():
 )
 def test_only_a_list_that_does_not_fit_is_summarized(condition, length, words):
     assert state_in("LIMIT", text_with(condition)).in_few_words(length) == words
+
+
+@pytest.mark.parametrize(
+    ("setting", "is_quoted"),
+    [
+        (Setting(["Bern"]), True),
+        (Setting([]), True),
+        (Setting([1]), False),
+        (Setting([], type=list[Enum("Size", {"SMALL": "s"})]), False),
+        (Setting(["needs\nJSON"]), False),
+    ],
+)
+def test_pasted_cells_get_quotes_only_in_a_list_of_free_text(
+    editor, update_raft_config, setting, is_quoted
+):
+    update_raft_config(SETTINGS={"LIMIT": setting})
+    assert ('data-raft-separators=",;' in editor.get(LIMIT).text) == is_quoted

@@ -112,6 +112,8 @@ class JSONTextField(WrappedField):
             self.widget.attrs |= {"class": classes, "dir": "ltr"}
         else:
             self.hint = _hint(self.items)
+            if separators := self.items.ambiguous_separators:
+                self.widget.attrs["data-raft-separators"] = separators  # for a pasted column
 
     def show(self, text: str) -> None:
         self.initial = text

@@ -211,6 +211,40 @@ async function loadClusterWarning(note) {
   note.hidden = !text;
 }
 
+/* Messages that are too long to stay in view above the saved row are shown whole, and scroll away. */
+function releaseLongMessages() {
+  const messages = document.querySelector(".messagelist");
+  if (!messages || messages.scrollHeight <= messages.clientHeight) return;
+  messages.classList.add("raft-long-messages");
+  messages.scrollIntoView();
+}
+
+/* Puts quotes around each cell of a pasted column that contains a comma. The server cannot tell such
+   a cell from several items that were typed on one line, and would refuse it. */
+function quotePastedCells(event) {
+  const input = event.target;
+  const separators = input.dataset?.raftSeparators;
+  if (!separators) return;
+  const pasted = event.clipboardData.getData("text");
+  const cells = pasted.split(/[\r\n]+/).map((cell) => cell.trim()).filter(Boolean);
+  const before = input.value.slice(0, input.selectionStart);
+  const after = input.value.slice(input.selectionEnd);
+  const isSeparator = (character) => separators.includes(character);
+  const isPartOfRow = (cell) => cell.includes("\t") || isSeparator(cell.at(0)) || isSeparator(cell.at(-1));
+  const isJson = /^\s*\[[^]*\]\s*$/.test(before + pasted + after);
+  if (cells.length < 2 || cells.some(isPartOfRow) || isJson) return;
+
+  const isQuoted = (cell) => /^["'“„«‘].*["'“”»’]$/.test(cell);
+  const needsQuotes = (cell) => Array.from(cell).some(isSeparator) && !isQuoted(cell);
+  if (!cells.some(needsQuotes)) return;
+  const lines = cells.map((cell) => (needsQuotes(cell) ? `"${cell.replaceAll('"', '""')}"` : cell));
+  if (before && !before.endsWith("\n")) lines.unshift("");
+  if (!after.startsWith("\n")) lines.push("");
+  event.preventDefault();
+  input.setRangeText(lines.join("\n"), input.selectionStart, input.selectionEnd, "end");
+  input.dispatchEvent(new Event("input", { bubbles: true }));
+}
+
 function enhance(form) {
   keepIfTooLarge(form);
   gatherChanges(form);
@@ -223,3 +257,6 @@ function enhance(form) {
 document.querySelectorAll("[data-raft-count]").forEach(filterAsYouType);
 document.querySelectorAll("[data-raft-guard]").forEach(enhance);
 document.querySelectorAll("[data-raft-attention]").forEach(loadClusterWarning);
+document.addEventListener("paste", quotePastedCells);
+// The browser first scrolls to the saved row.
+window.addEventListener("load", () => setTimeout(releaseLongMessages));
