@@ -197,7 +197,7 @@ def test_new_rule_stays_above_those_of_a_rollout_which_goes_on(visit, declare, a
     ada.page.get_by_text("Value and conditions").click()
     ada.page.get_by_label("Percent").fill("5")
     ada.press("Save")
-    assert "The new value stays, without a guard, for staff and 5 %." in ada.text()
+    assert "The new value stays, without a guard, for staff and for 5 %." in ada.text()
     ada.press("Take back the roll-out of CHECKOUT instead")
     assert latest().conditional["CHECKOUT"].cases == (exception,)
 

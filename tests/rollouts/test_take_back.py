@@ -60,7 +60,7 @@ def test_person_restores_the_leftover_share_and_is_told_so():
     rollouts.take_back("LIMIT")
     status = rollouts.status("LIMIT")
     assert (status.state, current_state("LIMIT").given) == ("taken back", before)
-    assert status.changes[-1].note.comment == f"Taken back. {STAYS} ada and 30 %."
+    assert status.changes[-1].note.comment == f"Taken back. {STAYS} ada and for 30 %."
 
 
 def test_rules_of_a_masked_setting_stay_out_of_the_comment():

@@ -75,3 +75,14 @@ def joined(words: Sequence[str]) -> str:
     """A list in a sentence: “a, b and c”."""
     *first, last = words
     return all_of([", ".join(first), last]) if first else last
+
+
+def for_each(audiences: Sequence[str]) -> str:
+    """Join the audiences of several rules, after a “for”: “staff and for 25 %”.
+
+    With a plain “and”, they would read like the one rule for a quarter of the staff.
+    """
+    *first, last = audiences
+    if not first:
+        return last
+    return _("%(first)s and for %(second)s") % {"first": ", ".join(first), "second": last}

@@ -11,7 +11,7 @@ from django.utils.translation import ngettext
 
 from ..wording import isolated
 from .conditional import Conditional, parse_condition
-from .localized import joined
+from .localized import for_each, joined
 from .named_users import overridden_rules
 from .phrases import audience
 
@@ -84,8 +84,5 @@ def audiences(conditions: Sequence[str]) -> str:
         named.append(ngettext("%(more)d more", "%(more)d more", more) % {"more": more})
         line = joined(named)
     else:
-        # With a plain "and", two rules would read like the one rule “staff and 25 %”.
-        line, *others = named
-        for who in others:
-            line = _("%(first)s and for %(second)s") % {"first": line, "second": who}
+        line = for_each(named)
     return line.replace(" %", "\N{NO-BREAK SPACE}%")
