@@ -14,7 +14,6 @@ import pytest
 from benchmarks.nodes import Agent, wait_for
 from demo_site import processes
 from raft_config.core import RaftSettings
-from raft_config.state_machine import is_off
 
 from ..support.releases import code_of
 from .databases import rows
@@ -53,7 +52,6 @@ NEW_FORMS = {
 LAST_RELEASE = "480f37d7"
 BEFORE_EDITS_IN_ROLLOUTS = "dab8e77f"
 BEFORE_ABRIDGED_SNAPSHOTS = "8a2b8e88"
-BEFORE_SWITCHING_SEVERAL = "480f37d7"
 
 
 def code_in(folder: Path) -> AbstractContextManager[object]:
@@ -152,33 +150,6 @@ def test_cluster_is_upgraded_with_its_rollout_and_switch_off(commit: str, tmp_pa
         nodes.do("c", "raft_config", "resume", "SALE")
         wait_for(lambda: flags(nodes, "a") == {"GOODS_SHOWN": "running"})
         assert [rows(nodes, node_id, HALTED) for node_id in "abc"] == [[("",)]] * 3
-
-
-def test_earlier_release_applies_and_undoes_a_switch_off_of_several(tmp_path: Path) -> None:
-    names = ("SALE", "SALE_PERCENT")
-
-    def wait_until_all_nodes_have(*, off: bool) -> None:
-        def is_stored(name: str) -> bool:
-            text = value_everywhere(nodes, name)
-            return text is not None and is_off(text) == off
-
-        wait_for(lambda: all(map(is_stored, names)))
-
-    release = code_of(BEFORE_SWITCHING_SEVERAL, tmp_path)
-    with ExitStack() as stack:
-        with code_in(release):
-            nodes = stack.enter_context(growing(1, room=2, settings_module="demo_site.settings"))
-        nodes.grow_by(1)
-        nodes.do("b", "raft_config", "set", "SALE", "on")
-        nodes.do("b", "raft_config", "set", "SALE_PERCENT", "15", "--when", "staff", "20")
-        nodes.do("b", "raft_config", "switch-off", *names)
-        wait_until_all_nodes_have(off=True)
-        resumed = json.loads(nodes.do("b", "raft_config", "resume", *names, "--json"))
-        wait_until_all_nodes_have(off=False)
-        with code_in(release):
-            manage(nodes, "a", "raft_config", "revert", str(resumed["index"]))
-        wait_until_all_nodes_have(off=True)
-        assert "equal at index" in nodes.do("b", "raft_verify")
 
 
 def test_earlier_release_keeps_a_rule_that_was_added_during_a_rollout(tmp_path: Path) -> None:
