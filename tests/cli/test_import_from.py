@@ -18,13 +18,14 @@ from django.db.migrations.recorder import MigrationRecorder
 from django.test import override_settings
 
 from raft_config import Setting, config, history
+from raft_config.admin.cluster.raft_tables import summary
 from raft_config.checks import old_values
 from raft_config.checks.old_values import imported_names
 from raft_config.conf import problems
 from raft_config.exceptions import OutcomeUnknownError, UnavailableError
 from raft_config.management.cli import constance_table, copied_values, import_after_migrate
 from raft_config.management.commands import import_constance
-from raft_config.models import Change, Node
+from raft_config.models import Change, LogEntry, Node
 from raft_config.writing.sending import delivery
 
 from .conftest import SETTINGS, run
@@ -429,3 +430,9 @@ def test_copy_succeeds_even_if_it_cannot_be_recorded(installed, monkeypatch, cap
     monkeypatch.setattr(import_constance, "record_import", raising(error))
     assert (by_hand().code, config.MAX_ITEMS) == (0, 30)
     assert "could not be recorded: Away." in capsys.readouterr().err
+
+
+def test_log_in_the_admin_names_the_record_of_the_import(old_table):
+    old_table.fill(MAX_ITEMS=30)
+    end_of_migrate()
+    assert summary(LogEntry.objects.latest("index"), None) == "records the import from constance"

@@ -8,6 +8,7 @@ from collections.abc import Collection
 from django.utils.translation import gettext as _
 from django.utils.translation import ngettext
 
+from ...checks.old_values import IMPORTED
 from ...conf.translation import localized_message
 from ...exceptions import RaftConfigError
 from ...models import LogEntry
@@ -56,7 +57,7 @@ def _command_summary(data: bytes, visible: Collection[str] | None) -> str:
         text = _("skips a command for %s") if is_skip else _("a command for %s")
         return text % command.machine
     if isinstance(command, Bookmark):
-        parts = [_("notes which notifications were sent")]
+        parts = [_bookmark_summary(command)]
     elif isinstance(command, FileRequest):
         parts = [_("asks for an approval")]
     elif isinstance(command, CloseRequest):
@@ -83,3 +84,9 @@ def _names(names: Collection[str], visible: Collection[str] | None) -> str:
     if hidden:
         shown.append(ngettext("%d other setting", "%d other settings", hidden) % hidden)
     return ", ".join(shown)
+
+
+def _bookmark_summary(bookmark: Bookmark) -> str:
+    if bookmark.name == IMPORTED:
+        return _("records the import from constance")
+    return _("notes which notifications were sent")
