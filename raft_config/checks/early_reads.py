@@ -58,7 +58,10 @@ def reads_at_import() -> Iterator[tuple[str, str]]:
 def _imported_modules() -> dict[Path, Mapping[str, Any]]:
     """The global variables of each imported module, by its file, except in installed packages."""
     namespaces: dict[Path, Mapping[str, Any]] = {}
-    for module in sys.modules.copy().values():
+    for name, module in sys.modules.copy().items():
+        package = name.partition(".")[0]
+        if package == OURS or package in sys.stdlib_module_names:  # resolving a path is slow
+            continue
         if type(module) is not ModuleType:  # a lazy module would be loaded by any access
             continue
         namespace = vars(module)
