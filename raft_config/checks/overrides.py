@@ -5,17 +5,14 @@ from __future__ import annotations
 import logging
 from functools import cache
 
+from ..conf.loader import given_setting_names
 from ..schema.declarative import attributes, registry
-from .base import valid_config
 
 
 def warn_if_live_setting(name: str) -> None:
     """Log a line if a live setting has this name. A warning would fail tests with `-W error`."""
-    config = valid_config()
-    if config is None:
-        return
-    # Not `declared()`, which would run the project's validators in a test that reads no setting.
-    names = set(config.settings)
+    # Not `declared()`, which would call the project's functions in a test that reads no setting.
+    names = given_setting_names()
     for owner in registry.classes:
         names.update(attribute.name for attribute in attributes(owner).values())
     if name in names:

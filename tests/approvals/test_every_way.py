@@ -184,8 +184,8 @@ BEHIND_THE_GATE = {
 def ways_in_the_code():
     for name, method in inspect.getmembers(Config, inspect.isfunction):
         is_write = {"user", "options"} & {*inspect.signature(method).parameters}
-        if is_write and hasattr(config, name.lstrip("_")):
-            yield f"config.{name.lstrip('_')}"
+        if is_write and not name.startswith("_"):
+            yield f"config.{name}"
     yield from (f"proposals.{name}" for name in proposals.__all__)
     own = [name for name, app in get_commands().items() if app == "raft_config"]
     for name, command in (ACTIONS | {n: load_command_class("raft_config", n) for n in own}).items():
