@@ -219,6 +219,21 @@ def test_partial_import_lets_migrate_pass_and_a_dry_run_does_not(old_table):
     assert (by_hand("--partial", "--dry-run").code, imported_names()) == (0, set())
     assert by_hand("--partial").code == 0
     assert (end_of_migrate(), config.OPEN, config.MAX_ITEMS) == ([], False, 20)
+    assert old_values.left_in_constance() == ["MAX_ITEMS"]
+
+
+def test_pickles_that_a_partial_import_left_out_are_copied_once_they_are_converted(old_table):
+    old_table.fill_with_texts(SITE_NAME=base64.b64encode(pickle.dumps("Deli")).decode())
+    refusal = by_hand().out
+    assert "serves the defaults" in refusal
+    assert "--partial" not in refusal
+    by_hand("--partial")
+    assert old_values.left_in_constance() == ["SITE_NAME"]
+
+    old_table.drop()
+    old_table.fill(SITE_NAME="Deli")
+    end_of_migrate()
+    assert config.SITE_NAME == "Deli"
 
 
 def test_lost_prefix_fails(old_table, settings, monkeypatch):
@@ -422,6 +437,8 @@ def test_only_a_finished_import_from_the_table_is_recorded(installed, monkeypatc
     monkeypatch.setattr(MemoryBackend, "_storage", {"MAX_ITEMS": 101})
     assert (by_hand().code, imported_names()) == (1, set())
     constance.CONFIG["UNDECLARED"] = (1, "")
+    constance.CONFIG["TAX"] = (Decimal("0.19"), "")
+    MemoryBackend._storage["TAX"] = "much"
     assert (by_hand("--partial").code, imported_names()) == (0, {"MAX_ITEMS"})
 
 
