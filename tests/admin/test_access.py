@@ -182,7 +182,6 @@ def test_tables_of_the_engine_are_shown_and_never_edited(editor, table):
     editor.get(f"/admin/raft_config/{table}/add/", status=403)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("model", [LogEntry, Member, Snapshot, AnsweredRequest])
 def test_columns_of_the_engine_are_translated(rf, admin_user, model):
     table = admin.site.get_model_admin(model)

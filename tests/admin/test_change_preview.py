@@ -23,13 +23,11 @@ def review(editor, **typed):
     return text_of(editor.send(LIMIT, status=200, _preview="", **typed))
 
 
-@pytest.mark.slow
 def test_temporary_value_over_another_goes_back_to_the_lasting_one(editor):
     config.set("LIMIT", 20, expires_at=hours(2))
     assert "Then back to 10." in text_of(editor.send(LIMIT, LIMIT="30", expires_at=moment(hours=3)))
 
 
-@pytest.mark.slow
 def test_change_that_is_scheduled_during_a_rollout_is_shown_without_its_step(editor):
     rollouts.start("LIMIT", 50, [("10 %", "1h")])
     assert "keeps its conditions" in review(editor, LIMIT="8")
@@ -38,7 +36,6 @@ def test_change_that_is_scheduled_during_a_rollout_is_shown_without_its_step(edi
     assert "Removed 10 %: 50 Edited everybody: 10 → to 8 This change ends the roll-out" in page
 
 
-@pytest.mark.slow
 def test_later_change_is_compared_with_the_value_that_it_will_find(editor):
     config.set("LIMIT", 6, apply_at=hours(1))
     page = review(editor, LIMIT="8", apply_at=moment(hours=2), expires_at=moment(hours=3))
@@ -53,13 +50,11 @@ def test_change_that_another_will_replace_promises_no_return(editor):
     assert "Then back" not in page
 
 
-@pytest.mark.slow
 def test_correction_of_a_temporary_value_says_that_it_will_not_end(editor):
     config.set("LIMIT", 20, expires_at=hours(2))
     assert "LIMIT no longer goes back to 10" in text_of(editor.send(LIMIT, LIMIT="21", when="now"))
 
 
-@pytest.mark.slow
 def test_undo_names_the_default_and_an_end_that_it_prevents(editor, elsewhere):
     first = elsewhere(LIMIT=15)
     second = proposals.propose({"LIMIT": 20}, expires_at=hours(2)).index
@@ -83,7 +78,6 @@ def test_default_can_apply_temporarily(editor):
     assert "LIMIT Removed staff; 20 → to 10" in editor.text(SCHEDULES)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("values", "before"), [([20], 10), ([15, 20], 15)])
 def test_present_value_can_be_made_temporary(editor, values, before):
     for value in values:
@@ -101,7 +95,6 @@ def test_end_of_a_temporary_value_can_be_moved(editor):
     assert (page.count("LIMIT 10 (default) → to 20"), "2101" in page) == (1, True)
 
 
-@pytest.mark.slow
 def test_present_value_can_be_planned_to_return(editor):
     config.set("LIMIT", 6, apply_at=hours(1))
     editor.send(LIMIT, apply_at=moment(hours=2))
@@ -113,7 +106,6 @@ def test_review_of_a_reset_shows_the_conditions_that_it_removes(editor):
     assert "Removed staff: 50 everybody: 10 (default)" in review(editor, reset__LIMIT="on")
 
 
-@pytest.mark.slow
 def test_conditions_of_a_former_type_do_not_break_the_review(editor, update_raft_config):
     config.LIMIT = Conditional(10, {"staff": 50})
     update_raft_config(SETTINGS={"LIMIT": Setting("few")})
@@ -121,7 +113,6 @@ def test_conditions_of_a_former_type_do_not_break_the_review(editor, update_raft
     assert "Added staff: 50 Edited everybody else: few → to many" in review(editor, LIMIT="many")
 
 
-@pytest.mark.slow
 def test_conditions_can_be_scheduled(editor):
     page = f"{LIST}visitors/?name=LIMIT"
     editor.send(page, if__0="staff", then__0="50", apply_at=moment(hours=1))
@@ -145,7 +136,6 @@ def test_the_sentence_shows_the_value_while_its_end_is_half_typed(editor):
     assert "valid" not in sentence
 
 
-@pytest.mark.slow
 def test_times_work_in_a_project_without_time_zones(editor, settings):
     settings.USE_TZ = False
     assert "Then back to 10." in text_of(editor.send(LIMIT, LIMIT="8", expires_at=moment(hours=1)))

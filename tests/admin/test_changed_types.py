@@ -45,7 +45,6 @@ def warnings():
     return [message.msg for message in found if message.id == "raft_config.W059"]
 
 
-@pytest.mark.slow
 def test_migrate_names_a_value_that_cannot_be_read(retype):
     retype(["17", "ada"], IDS)
     said = StringIO()
@@ -82,7 +81,7 @@ def test_the_check_looks_at_rules_and_scheduled_changes(retype):
     assert f"KEY in the scheduled change {planned.schedule_id} has" in " ".join(warnings())
 
 
-@pytest.mark.parametrize("url", [pytest.param(OWN_PAGE, marks=pytest.mark.slow), LIST])
+@pytest.mark.parametrize("url", [OWN_PAGE, LIST])
 @pytest.mark.parametrize(
     ("stored", "setting", "shown", "typed", "value"),
     [
@@ -103,7 +102,6 @@ def test_the_input_shows_what_is_stored(
     assert (config["KEY"], config.source("KEY")) == (value, "cluster")
 
 
-@pytest.mark.slow
 def test_adding_a_line_does_not_replace_the_list(editor, retype):
     retype(["17", "ada"], IDS)
     typed = editor.form(OWN_PAGE)["value-KEY"] + "\n42"
@@ -119,7 +117,6 @@ def test_only_its_own_page_saves_it_untouched(editor, retype):
     assert config.KEY == 5
 
 
-@pytest.mark.slow
 def test_it_can_be_reset(editor, retype):
     retype(Conditional(["ada"], {"staff": ["bob"]}), Setting([], type=list[dt.date]))
     editor.send(OWN_PAGE, reset__KEY="on")
@@ -148,7 +145,6 @@ def test_rules_are_corrected_on_its_own_page(editor, retype):
     )
 
 
-@pytest.mark.slow
 def test_a_scheduled_change_is_corrected_in_its_editor(editor, retype):
     retype(["17", "ada"], IDS, apply_at=timezone.now() + dt.timedelta(1))
     url = f"{SCHEDULES}{history.scheduled()[0].schedule_id}/edit/"
@@ -166,7 +162,6 @@ def test_an_editor_of_one_group_sees_a_list_but_not_what_may_have_been_a_passwor
     assert editor.form(OWN_PAGE)["value-KEY"] == "ada"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("default", ["", "Health\nOther"])
 def test_a_string_that_is_declared_as_in_constance_takes_several_lines(
     editor, update_raft_config, default
@@ -195,7 +190,6 @@ def test_such_a_string_is_saved_without_the_line_breaks_around_it(
     assert stored == config.KEY
 
 
-@pytest.mark.slow
 def test_such_a_string_keeps_its_line_break_while_nobody_edits_it(editor, update_raft_config):
     declared = {"KEY": ("Regards\n", "Ends a mail"), "LIMIT": Setting(10)}
     update_raft_config(SETTINGS=declared)

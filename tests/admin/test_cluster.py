@@ -180,7 +180,6 @@ def test_learner_is_asked_for_by_id_and_address(editor, plans):
     assert 'value="Add it"' not in markup_of(response)
 
 
-@pytest.mark.slow
 def test_real_snapshot_is_taken_from_the_page(editor, node):
     editor.send(f"{CLUSTER}snapshot/?node_id=node")
     assert get_node().state.snapshot_index > 0

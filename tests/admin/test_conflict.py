@@ -14,7 +14,6 @@ ORDERS = f"{EDIT}?group=Orders"
 LOOK = f"{EDIT}?group=Look"
 
 
-@pytest.mark.slow
 def test_conflict_shows_base_theirs_and_yours(editor, elsewhere):
     elsewhere(LIMIT=20)
     data = editor.form(ORDERS)
@@ -45,7 +44,6 @@ def test_choosing_theirs_keeps_it_and_saves_the_rest(editor, elsewhere):
     assert (last.name, last.note.comment) == ("NOTE", "why")
 
 
-@pytest.mark.slow
 def test_choosing_theirs_alone_changes_nothing(editor, elsewhere):
     data = editor.form(ORDERS)
     elsewhere(LIMIT=77)
@@ -66,7 +64,6 @@ def test_no_choice_is_asked_for_again(editor, elsewhere):
     assert (config.SITE_NAME, config.NOTE) == ("Dairy", "x")
 
 
-@pytest.mark.slow
 def test_someone_changing_it_once_more_is_another_conflict(editor, elsewhere):
     data = editor.form(LOOK)
     elsewhere(SITE_NAME="Bakery", NOTE="theirs")

@@ -51,7 +51,6 @@ def test_a_stored_change_is_never_called_lost_and_is_made_once(editor):
     assert len(history.changes()) == 1
 
 
-@pytest.mark.slow
 def test_the_page_shows_rules_and_times(editor):
     config.set("LIMIT", Conditional(10, [("staff", 20)]))
     form = changed(editor.form(LIMIT), then__0="25", apply_at=moment(days=1))
@@ -73,7 +72,6 @@ def test_the_page_carries_a_secret_without_showing_it(editor, update_raft_config
     assert config.KEY == "hunter2"
 
 
-@pytest.mark.slow
 def test_a_preview_that_is_sent_again_is_still_a_preview(editor):
     form = changed(editor.form(LIMIT), LIMIT="30", _preview="1")
     with our_tables_fail():

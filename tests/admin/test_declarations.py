@@ -71,7 +71,6 @@ def command(*words):
     return out.getvalue()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "declaration",
     [
@@ -103,7 +102,6 @@ def test_other_numbers_cannot_be_none_and_other_unions_are_refused(declare, set_
     assert "has the type int | str, which is unknown" in str(*problems())
 
 
-@pytest.mark.slow
 def test_defaults_are_read_as_they_were_declared_and_an_untouched_form_saves_none(declare, editor):
     declare(CONSTANCE)
     assert config.all() == {name: default for name, (default, *_) in CONSTANCE.items()}

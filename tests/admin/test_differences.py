@@ -68,7 +68,6 @@ def test_short_or_quite_different_values_are_shown_whole():
     assert marked(difference(rules, "on")) == f"[-{rules}-][+on+]"
 
 
-@pytest.mark.slow
 def test_value_of_a_megabyte_is_compared_in_a_moment():
     old, new = (" ".join(str(number * step) for number in range(100_000)) for step in (1, 2))
     assert len(difference(old, new)) == 2

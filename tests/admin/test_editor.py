@@ -42,7 +42,6 @@ from .conftest import (
 # -- which page
 
 
-@pytest.mark.slow
 def test_one_setting_and_one_group_have_an_editor_each(editor):
     assert "value-LIMIT" in editor.form(LIMIT)
     assert "value-OPEN" not in editor.form(LIMIT)
@@ -50,13 +49,11 @@ def test_one_setting_and_one_group_have_an_editor_each(editor):
     assert "value-LOOSE" in editor.form(f"{EDIT}?group=")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("query", ["?name=NO_SUCH", "?group=No+such", "?name=", "?name=a%00b"])
 def test_what_is_not_declared_is_a_clear_404(editor, query):
     assert "or you may not see it" in editor.text(f"{EDIT}{query}", status=404)
 
 
-@pytest.mark.slow
 def test_own_page_tells_the_last_changes_and_how_code_reads_it(editor, elsewhere):
     elsewhere(LIMIT=20)
     elsewhere(LIMIT=30, OPEN=False, user="carol")
@@ -69,7 +66,6 @@ def test_own_page_tells_the_last_changes_and_how_code_reads_it(editor, elsewhere
     assert "The default in the code" in editor.text(f"{EDIT}?name=NOTE")
 
 
-@pytest.mark.slow
 def test_own_page_says_why_a_stored_value_does_not_apply(editor, update_raft_config, elsewhere):
     elsewhere(LIMIT=20)
     declared = {"LIMIT": Setting("a@example.com", type="email")}
@@ -81,7 +77,6 @@ def test_own_page_says_why_a_stored_value_does_not_apply(editor, update_raft_con
 # -- what a save proposes
 
 
-@pytest.mark.slow
 def test_one_save_is_one_entry_of_what_was_changed_with_its_author(editor):
     response = editor.send(
         f"{EDIT}?group=Look", SITE_NAME="Bakery", NOTE="one\r\ntwo", comment="New owner"
@@ -118,7 +113,6 @@ def test_save_without_a_change_proposes_nothing(editor, elsewhere):
     assert len(history.changes()) == 2
 
 
-@pytest.mark.slow
 def test_new_value_together_with_the_default_is_refused_and_kept(editor, elsewhere):
     elsewhere(LIMIT=20)
     page = editor.send(LIMIT, status=200, LIMIT="30", reset__LIMIT="on")
@@ -127,7 +121,6 @@ def test_new_value_together_with_the_default_is_refused_and_kept(editor, elsewhe
     assert config.LIMIT == 20
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("typed", "expected"),
     [
@@ -155,7 +148,7 @@ LONG_TEXT = ["django.forms.CharField", {"widget": "django.forms.Textarea"}]
 
 
 @pytest.mark.parametrize("stored", ["one\ntwo", "one\r\ntwo", "  one\n\n", "\none"])
-@pytest.mark.parametrize("kind", ["text", pytest.param("lines", marks=pytest.mark.slow)])
+@pytest.mark.parametrize("kind", ["text", "lines"])
 def test_text_that_nobody_touched_is_not_saved(editor, update_raft_config, kind, stored):
     declared = {"LINES": Setting("", type=kind, group="Orders"), "LIMIT": SETTINGS["LIMIT"]}
     fields = {"lines": LONG_TEXT}
@@ -170,7 +163,6 @@ def test_text_that_nobody_touched_is_not_saved(editor, update_raft_config, kind,
     assert after == before
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["text", "lines"])
 def test_lines_are_stored_as_they_were_typed(editor, update_raft_config, kind):
     declared = {"LINES": Setting("", type=kind)}
@@ -216,7 +208,6 @@ def test_times_are_those_of_the_place_in_a_project_without_time_zones(
     assert "10:00" in editor.text(f"{SCHEDULES}{planned.schedule_id}/cancel/")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("hour", [6, 7])
 def test_time_in_the_hour_that_comes_twice_does_not_block_the_others(
     editor, settings, update_raft_config, hour
@@ -229,7 +220,6 @@ def test_time_in_the_hour_that_comes_twice_does_not_block_the_others(
     assert (config.LIMIT, config.source("OPENED")) == (30, "default")
 
 
-@pytest.mark.slow
 def test_pressing_save_twice_has_one_effect(editor, elsewhere):
     data = changed(editor.form(LIMIT), LIMIT="30")
     editor.post(LIMIT, data)
@@ -238,7 +228,6 @@ def test_pressing_save_twice_has_one_effect(editor, elsewhere):
     assert config.LIMIT == 40
 
 
-@pytest.mark.slow
 def test_other_values_of_the_same_page_are_another_request(editor, failing):
     failing(OutcomeUnknownError("r"))
     data = editor.form(ORDERS)
@@ -248,7 +237,6 @@ def test_other_values_of_the_same_page_are_another_request(editor, failing):
     assert first == second != third
 
 
-@pytest.mark.slow
 def test_stored_value_that_became_invalid_does_not_block_the_others(
     editor, update_raft_config, elsewhere
 ):
@@ -262,7 +250,6 @@ def test_stored_value_that_became_invalid_does_not_block_the_others(
     assert config.NOTE == "B"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("setting", "before"),
     [
@@ -285,7 +272,6 @@ def test_choice_that_a_browser_could_not_show_is_not_made_for_anybody(
     assert config["PICKED"] == before
 
 
-@pytest.mark.slow
 def test_one_of_several_choices_that_is_offered_no_more_stays_until_it_is_taken_away(
     editor, update_raft_config
 ):
@@ -307,7 +293,6 @@ def test_one_of_several_choices_that_is_offered_no_more_stays_until_it_is_taken_
     assert config.SIZES == ["s", "l"]
 
 
-@pytest.mark.slow
 def test_setting_that_the_page_did_not_show_is_left_alone(editor, update_raft_config):
     data = changed(editor.form(ORDERS), LIMIT="30")
     added = {**SETTINGS, "NEW": Setting(default=True, group="Orders")}
@@ -331,7 +316,6 @@ def test_setting_that_is_stored_under_a_former_name_is_edited(
     assert config.MAXIMUM == 10
 
 
-@pytest.mark.slow
 def test_save_works_in_a_project_with_atomic_requests(editor, settings):
     settings.DATABASES["default"]["ATOMIC_REQUESTS"] = True
     try:
@@ -350,7 +334,6 @@ def test_no_database_has_a_transaction_around_a_page(monkeypatch):
 # -- preview
 
 
-@pytest.mark.slow
 def test_preview_tells_old_and_new_and_stores_nothing_until_it_is_confirmed(editor, elsewhere):
     elsewhere(LIMIT=20)
     page = editor.send(ORDERS, status=200, LIMIT="30", OPEN=None, comment="Why", _preview="Preview")
@@ -364,7 +347,6 @@ def test_preview_tells_old_and_new_and_stores_nothing_until_it_is_confirmed(edit
     assert history.changes()[0].note.comment == "Why"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("typed", "expected"),
     [
@@ -388,7 +370,6 @@ def test_review_tells_once_what_will_happen(editor, elsewhere, typed, expected):
     assert expected in text_of(editor.send(ORDERS, status=200, LIMIT="30", _preview="x", **typed))
 
 
-@pytest.mark.slow
 def test_preview_leads_back_to_what_was_typed(editor):
     sent = changed(editor.form(LOOK), NOTE="a\nb", comment="c")
     page = editor.post(LOOK, changed(sent, _preview="Preview"), status=200)
@@ -396,7 +377,6 @@ def test_preview_leads_back_to_what_was_typed(editor):
     assert without_token(read_form(back.content.decode())) == without_token(sent)
 
 
-@pytest.mark.slow
 def test_preview_of_a_wrong_value_marks_it(editor):
     page = editor.send(LIMIT, status=200, LIMIT="many", _preview="Preview")
     assert "Enter a whole number." in text_of(page)
@@ -405,7 +385,6 @@ def test_preview_of_a_wrong_value_marks_it(editor):
 # -- what nobody changed, and what was
 
 
-@pytest.mark.slow
 def test_default_that_a_deployment_changes_while_the_page_is_open_is_not_saved(
     editor, update_raft_config
 ):
@@ -425,7 +404,6 @@ def test_save_returns_to_the_search_and_the_row_from_a_page_that_the_list_links_
     assert editor.send(undo).redirect_chain == saved.redirect_chain
 
 
-@pytest.mark.slow
 def test_message_shows_where_a_long_text_differs(editor):
     config.NOTE = f"{'Many words. ' * 30}Open on Monday"
     saved = text_of(editor.send(LOOK, NOTE=config.NOTE.replace("Monday", "Friday")))
@@ -439,7 +417,6 @@ def test_end_that_is_too_early_says_what_it_has_to_follow(start, problem):
     assert problem in form.errors["expires_at"][0]
 
 
-@pytest.mark.slow
 def test_save_is_logged_once_and_leads_back_to_its_row_with_a_link_to_undo_it(editor, caplog):
     form = editor.form(LIMIT) | {"value-LIMIT": "20"}
     assert "reset-LIMIT" not in editor.get(LIMIT).text

@@ -40,7 +40,6 @@ def test_refusal_is_in_the_language_of_the_page(editor, settings):
     assert "Jahr 9999" in page
 
 
-@pytest.mark.slow
 def test_wrong_value_is_marked_and_nothing_is_proposed(editor, failing):
     page = editor.send(LOOK, status=200, COLOUR="red", SITE_NAME="B")
     assert failing.calls == []
@@ -50,7 +49,6 @@ def test_wrong_value_is_marked_and_nothing_is_proposed(editor, failing):
     assert 'aria-invalid="true"' in markup_of(page)
 
 
-@pytest.mark.slow
 def test_unknown_outcome_asks_a_person_for_nothing_but_the_button(editor, failing):
     sent = changed(editor.form(LIMIT), LIMIT="30")
     failing(OutcomeUnknownError("r"))
@@ -59,7 +57,6 @@ def test_unknown_outcome_asks_a_person_for_nothing_but_the_button(editor, failin
     assert "request id" not in page
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("error", "status", "expected"),
     [
@@ -84,7 +81,6 @@ def test_failed_save_tells_what_happened_and_keeps_what_was_typed(
         assert without_token(read_form(page.content.decode())) == without_token(sent)
 
 
-@pytest.mark.slow
 def test_retry_after_an_unknown_outcome_is_the_same_request(editor, failing):
     failing(OutcomeUnknownError("r"))
     page = editor.send(LIMIT, status=503, LIMIT="30")
@@ -157,7 +153,6 @@ def test_without_its_peers_the_page_says_so_at_once_and_keeps_everything(
     assert failing.calls == []
 
 
-@pytest.mark.slow
 def test_error_of_one_setting_stands_at_its_field(editor, failing):
     failing(ValidationError({"LIMIT": ["Too many while closed."]}))
     page = markup_of(editor.send(ORDERS, status=200, LIMIT="30"))
@@ -165,7 +160,6 @@ def test_error_of_one_setting_stands_at_its_field(editor, failing):
     assert field.index("Too many while closed.") < field.index("</ul>")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("button", ["_save", "_preview"])
 def test_settings_that_do_not_fit_together_are_reported_before_a_save(
     editor, update_raft_config, button
@@ -181,7 +175,6 @@ def test_settings_that_do_not_fit_together_are_reported_before_a_save(
     assert history.changes() == []
 
 
-@pytest.mark.slow
 def test_error_of_a_setting_on_another_page_names_it(editor, failing):
     failing(ValidationError({"SITE_NAME": ["Too long for that limit."]}))
     page = editor.send(LIMIT, status=200, LIMIT="30")

@@ -36,7 +36,6 @@ def upload(content, name="logo.png"):
     return SimpleUploadedFile(name, content, content_type="image/png")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("page", [LIST, LOGO])
 def test_picture_is_uploaded_and_shown(editor, page):
     form = editor.form(page)
@@ -47,7 +46,6 @@ def test_picture_is_uploaded_and_shown(editor, page):
     assert 'enctype="multipart/form-data"' in shown
 
 
-@pytest.mark.slow
 def test_preview_shows_both_pictures_and_carries_the_new_one(editor):
     config.LOGO = upload(GIF, "old.gif")
     preview = editor.post(LOGO, {**editor.form(LOGO), KEY: chosen(PNG), "_preview": ""}, 200)
@@ -58,7 +56,6 @@ def test_preview_shows_both_pictures_and_carries_the_new_one(editor):
     assert config.LOGO.read() == PNG
 
 
-@pytest.mark.slow
 def test_page_that_is_saved_untouched_keeps_the_picture(editor):
     config.LOGO = upload(GIF, "old.gif")
     before = config.LOGO
@@ -78,7 +75,6 @@ def test_wrong_file_is_refused_and_the_rest_stays_typed(editor, content, text):
     assert config.LOGO is None
 
 
-@pytest.mark.slow
 def test_page_does_not_show_a_refused_file_as_the_value(editor):
     config.LOGO = upload(GIF, "old.gif")
     data = {**editor.form(LOGO), KEY: chosen(b"notes", "notes.txt"), "_save": ""}
@@ -100,7 +96,6 @@ def test_visitors_can_have_other_pictures_and_keep_them(editor):
     assert config.context(staff=True).LOGO.name == "staff.gif"
 
 
-@pytest.mark.slow
 def test_picture_that_is_uploaded_again_after_undo_has_a_whole_row(editor):
     drawing = b'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 1 1">%s</svg>' % (
         b"<g/>" * 900

@@ -48,7 +48,6 @@ def entries(browser, query=""):
 # -- the list
 
 
-@pytest.mark.slow
 def test_links_work_with_a_thousands_separator(editor, elsewhere, settings, monkeypatch):
     elsewhere(LIMIT=20)
     (change,) = records.changes()
@@ -64,7 +63,6 @@ def test_empty_history_says_so(editor):
     assert "Nothing was changed yet." in editor.text(HISTORY)
 
 
-@pytest.mark.slow
 def test_entry_tells_who_when_from_where_why_and_what(editor):
     proposals.propose(
         {"LIMIT": 20, "OPEN": False}, user="bob", origin="api", comment="A <b>sale</b>"
@@ -79,7 +77,6 @@ def test_entry_tells_who_when_from_where_why_and_what(editor):
     assert "<time datetime=" in markup_of(page)
 
 
-@pytest.mark.slow
 def test_newest_comes_first_and_older_ones_page_by_index(editor, elsewhere, monkeypatch):
     monkeypatch.setattr(pages, "PAGE_SIZE", 2)
     indexes = [elsewhere(LIMIT=number) for number in range(20, 25)]
@@ -116,7 +113,6 @@ def test_filters_find(editor, elsewhere):
     assert "No change matches." in editor.text(f"{HISTORY}?user=nobody")
 
 
-@pytest.mark.slow
 def test_filters_stay_on_the_next_page(editor, elsewhere, monkeypatch):
     monkeypatch.setattr(pages, "PAGE_SIZE", 1)
     elsewhere(LIMIT=20)
@@ -166,7 +162,6 @@ def test_planned_change_is_cancelled_from_its_line(editor):
     assert "Cancelled:" in text_of(page)
 
 
-@pytest.mark.slow
 def test_long_entry_is_shortened_and_leads_to_all_of_it(editor, elsewhere, monkeypatch):
     monkeypatch.setattr("raft_config.admin.changes.MAX_STEPS", 2)
     index = elsewhere(LIMIT=20, NOTE="x", SITE_NAME="Bakery", OPEN=False)
@@ -180,7 +175,6 @@ def test_long_entry_is_shortened_and_leads_to_all_of_it(editor, elsewhere, monke
 # -- the difference
 
 
-@pytest.mark.slow
 def test_any_two_points_are_compared_in_either_direction(editor, elsewhere):
     first = elsewhere(LIMIT=20)
     elsewhere(SITE_NAME="Bakery")
@@ -205,7 +199,6 @@ def test_settings_are_compared_with_how_they_were_at_a_time(editor, elsewhere, s
     assert "LIMIT default 20" in between
 
 
-@pytest.mark.slow
 def test_difference_between_no_points_is_a_clear_400(editor):
     for query in ["?from=-1&to=2", "?from=x&to=", f"?from={2**63}&to=1", "?to=1", "?then=Friday"]:
         assert "Choose two points to compare." in editor.text(f"{DIFF}{query}", status=400), query
@@ -214,7 +207,6 @@ def test_difference_between_no_points_is_a_clear_400(editor):
 # -- what was planned
 
 
-@pytest.mark.slow
 def test_planning_and_cancelling_are_in_the_history(editor, staff):
     later = timezone.now() + timedelta(hours=1)
     planned = proposals.propose({"LIMIT": 30}, user="bob", comment="Sale", apply_at=later).index
@@ -228,7 +220,6 @@ def test_planning_and_cancelling_are_in_the_history(editor, staff):
     assert "LIMIT" not in staff("view_group_look").text(HISTORY)
 
 
-@pytest.mark.slow
 def test_temporary_change_and_its_cancelled_end_are_shown_as_such(editor):
     index = proposals.propose({"LIMIT": 30}, expires_at=timezone.now() + timedelta(hours=1)).index
     assert "LIMIT 10 (default) → to 30 until to" in editor.text(HISTORY)
@@ -265,7 +256,6 @@ def test_future_is_not_compared_as_if_nothing_were_scheduled(editor, query):
     assert "This is in the future." in editor.text(f"{DIFF}?{query}", status=400)
 
 
-@pytest.mark.slow
 def test_plan_that_was_refused_is_not_in_the_history(editor, elsewhere):
     elsewhere(LIMIT=20)
     later = timezone.now() + timedelta(hours=1)
@@ -277,7 +267,6 @@ def test_plan_that_was_refused_is_not_in_the_history(editor, elsewhere):
 # -- revert
 
 
-@pytest.mark.slow
 def test_revert_shows_what_it_would_change_and_undoes_one_entry(editor, elsewhere):
     elsewhere(LIMIT=20)
     index = elsewhere(LIMIT=30, OPEN=False)
@@ -294,7 +283,6 @@ def test_revert_shows_what_it_would_change_and_undoes_one_entry(editor, elsewher
     assert len({change.index for change in records.changes(limit=2)}) == 1
 
 
-@pytest.mark.slow
 def test_revert_tells_of_what_was_changed_again_since(editor, elsewhere):
     first = elsewhere(LIMIT=20, OPEN=False)
     last = elsewhere(LIMIT=30)
@@ -315,7 +303,6 @@ def test_revert_is_only_made_by_post(editor, elsewhere):
     assert config.LIMIT == 20
 
 
-@pytest.mark.slow
 def test_revert_of_what_somebody_changed_since_it_was_looked_at_is_looked_at_again(
     editor, elsewhere
 ):
@@ -329,7 +316,6 @@ def test_revert_of_what_somebody_changed_since_it_was_looked_at_is_looked_at_aga
     assert config.LIMIT == 10
 
 
-@pytest.mark.slow
 def test_revert_twice_tells_that_it_is_like_that_already(editor, elsewhere):
     index = elsewhere(LIMIT=20)
     data, in_another_tab = editor.form(revert(index)), editor.form(revert(index))
@@ -338,7 +324,6 @@ def test_revert_twice_tells_that_it_is_like_that_already(editor, elsewhere):
     assert "The settings already have these values." in text_of(response)
 
 
-@pytest.mark.slow
 def test_revert_without_a_quorum_says_so_and_keeps_the_comment(editor, elsewhere, failing):
     index = elsewhere(LIMIT=20)
     failing(NotLeaderError(None, 3))
@@ -369,7 +354,6 @@ def test_value_that_is_not_valid_any_more_is_refused_with_its_reason(
     assert config.LIMIT == 30
 
 
-@pytest.mark.slow
 def test_value_that_cannot_be_read_any_more_is_left_as_it_is(
     editor, settings, update_raft_config, elsewhere
 ):
@@ -385,7 +369,6 @@ def test_value_that_cannot_be_read_any_more_is_left_as_it_is(
     assert config.LIMIT == 20
 
 
-@pytest.mark.slow
 def test_what_can_only_be_left_as_it_is_is_not_called_done(editor, update_raft_config, elsewhere):
     elsewhere(SITE_NAME="Bakery")
     index = elsewhere(SITE_NAME="Dairy")
@@ -395,7 +378,6 @@ def test_what_can_only_be_left_as_it_is_is_not_called_done(editor, update_raft_c
     assert "the settings already have these values" not in page
 
 
-@pytest.mark.slow
 def test_revert_of_no_change_is_a_clear_404(editor, elsewhere):
     elsewhere(LIMIT=20)
     for index in [0, 1, 999, 2**63, 10**40]:
@@ -429,7 +411,6 @@ def test_restore_of_the_present_changes_nothing(editor, elsewhere):
     assert "Nothing is left to change" in editor.text(restore(elsewhere(LIMIT=20)))
 
 
-@pytest.mark.slow
 def test_restore_of_a_point_to_come_is_a_clear_404(editor, elsewhere):
     elsewhere(LIMIT=20)
     page = editor.text(restore(999), status=404)

@@ -22,7 +22,6 @@ def upload(browser, content, name="settings.json", status=200, **fields):
     return browser.post(IMPORT, {"file": SimpleUploadedFile(name, data), **fields}, status=status)
 
 
-@pytest.mark.slow
 def test_export_is_imported_after_a_look_at_the_changes(editor, elsewhere):
     elsewhere(LIMIT=20, NOTE="Grüße\n東京")
     file = editor.get(EXPORT).content
@@ -44,7 +43,6 @@ def test_what_is_not_in_the_file_is_reset_on_request(editor, elsewhere):
     assert (config.LIMIT, config.SITE_NAME) == (20, "Shop")
 
 
-@pytest.mark.slow
 def test_file_that_was_overtaken_is_looked_at_again(editor, elsewhere):
     page = upload(editor, {"LIMIT": 20})
     elsewhere(LIMIT=25)
@@ -54,7 +52,6 @@ def test_file_that_was_overtaken_is_looked_at_again(editor, elsewhere):
     assert config.LIMIT == 20
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("content", "expected"),
     [

@@ -50,7 +50,6 @@ def declare(update_raft_config):
     return declare
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("setting", "typed", "expected"),
     [
@@ -74,7 +73,6 @@ def test_list_takes_one_item_on_each_line_or_json(editor, declare, setting, type
     assert repr(config.KEY) == repr(expected)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("setting", "shown", "hint"),
     [
@@ -116,7 +114,6 @@ def test_mistake_names_its_line_and_stays_as_typed(editor, declare, default, typ
     assert page.context["form"]["value-KEY"].value() == typed
 
 
-@pytest.mark.slow
 def test_list_of_times_is_typed_in_the_zone_of_the_editor(editor, declare):
     declare(Setting([], type=list[dt.datetime]))
     with timezone.override("Asia/Tokyo"):
@@ -125,7 +122,6 @@ def test_list_of_times_is_typed_in_the_zone_of_the_editor(editor, declare):
     assert [dt.datetime(2030, 7, 1, tzinfo=UTC)] == config.KEY
 
 
-@pytest.mark.slow
 def test_item_of_another_type_than_the_default_is_saved_with_a_warning(editor, declare):
     declare(Setting([1], label="Sizes"))
     page = text_of(editor.send(LIST, KEY='[2.5, "17"]'))
@@ -159,7 +155,6 @@ def test_widget_that_looks_its_value_up_gets_the_name_of_its_setting(editor, dec
     assert config.LIMIT == 11
 
 
-@pytest.mark.slow
 def test_widget_with_a_second_input_is_asked_whether_it_was_changed(editor, declare):
     declare(Setting("abc", type=lambda: forms.CharField(widget=StarsAndMore)))
     editor.send(LIST, value__KEY_more="d")
@@ -175,7 +170,6 @@ def test_validator_of_an_untouched_field_is_not_run(editor, declare):
     assert (config.LIMIT, checked) == (11, [])
 
 
-@pytest.mark.slow
 def test_messages_and_titles_have_the_label_and_the_value_as_its_input_shows_it(editor, declare):
     least = MinValueValidator(dt.timedelta(minutes=5))
     declare(Setting(HALF_HOUR, label="Cart reservation", validators=[least]))
@@ -190,7 +184,6 @@ def test_messages_and_titles_have_the_label_and_the_value_as_its_input_shows_it(
     )
 
 
-@pytest.mark.slow
 def test_bar_says_for_whom_a_flag_is_on(editor, declare):
     declare(Setting(default=False))
     config.KEY = Conditional(False, {"group is Beta testers": True})
@@ -216,7 +209,6 @@ def test_checkboxes_keep_their_own_names_and_help_its_lines(editor, declare):
         assert "One<br>&lt;two&gt;" in page
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("typed", "unit", "seconds"),
     [
@@ -236,7 +228,6 @@ def test_duration_is_a_number_and_a_unit(editor, declare, typed, unit, seconds):
     assert config.KEY.total_seconds() == seconds
 
 
-@pytest.mark.slow
 def test_duration_keeps_its_unit_if_a_program_sends_the_page_back_without_selects(editor, declare):
     declare(Setting(HALF_HOUR))
     editor.send(LIST, LIMIT="11", value__KEY__unit=None)
@@ -245,7 +236,6 @@ def test_duration_keeps_its_unit_if_a_program_sends_the_page_back_without_select
     assert config.KEY.total_seconds() == 30
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("typed", ["soon", "1e99", "nan"])
 def test_duration_that_is_not_a_number_is_refused(editor, declare, typed):
     declare(Setting(HALF_HOUR))
@@ -288,12 +278,10 @@ def test_hour_that_occurs_twice_asks_which_one_is_meant(editor, enter_time):
     assert dt.datetime(2030, 11, 3, 8, 30, tzinfo=UTC) == config.KEY
 
 
-@pytest.mark.slow
 def test_hour_that_is_skipped_is_refused(enter_time):
     assert "This time does not exist in" in text_of(enter_time("2030-03-10", "02:30", 200))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("names_zone", [True, False])
 def test_untouched_datetime_stays_if_the_zone_changes_under_the_page(editor, declare, names_zone):
     """A page of an earlier release shows the site's zone, and does not name it."""
@@ -308,7 +296,6 @@ def test_untouched_datetime_stays_if_the_zone_changes_under_the_page(editor, dec
     assert (config.LIMIT, config.source("KEY")) == (11, "default")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("zone", ["Asia/Tokyo", "America/Los_Angeles"])
 @pytest.mark.parametrize("never", [dt.datetime.min, dt.datetime.max])  # noqa: DTZ901
 def test_datetime_at_an_end_of_the_calendar_is_shown(editor, declare, settings, zone, never):
@@ -320,7 +307,6 @@ def test_datetime_at_an_end_of_the_calendar_is_shown(editor, declare, settings, 
     assert (config.LIMIT, config.source("KEY")) == (11, "default")
 
 
-@pytest.mark.slow
 def test_datetime_with_an_offset_keeps_it(editor, declare):
     declare(Setting(None, type=dt.datetime))
     with timezone.override("America/Los_Angeles"):
@@ -360,7 +346,6 @@ def test_editor_is_loaded_only_on_the_page_of_its_setting(editor, declare):
     assert config.KEY == "Be brief"
 
 
-@pytest.mark.slow
 def test_calendar_is_loaded_with_the_scripts_that_it_needs(editor, declare):
     declare(Setting(None, type=lambda: forms.DateField(widget=AdminDateWidget)))
     for url in (LIST, OWN_PAGE):
@@ -369,7 +354,6 @@ def test_calendar_is_loaded_with_the_scripts_that_it_needs(editor, declare):
         assert "core.js" in page
 
 
-@pytest.mark.slow
 def test_media_carries_the_nonce_of_the_policy(editor, declare, settings):
     [engine] = settings.TEMPLATES
     processors = [*engine["OPTIONS"]["context_processors"], "tests.admin.test_list.with_a_nonce"]
@@ -378,7 +362,6 @@ def test_media_carries_the_nonce_of_the_policy(editor, declare, settings):
     assert '<script nonce="n0nce" src="/static/shop/rich.js">' in markup_of(editor.get(OWN_PAGE))
 
 
-@pytest.mark.slow
 def test_review_and_history_have_the_label(editor, declare):
     declare(Setting(1, label="Fish & chips"))
     review = editor.send(LIST, 200, KEY="2", _preview="1")
@@ -387,7 +370,6 @@ def test_review_and_history_have_the_label(editor, declare):
         assert "Fish &amp; chips KEY" in text_of(page)
 
 
-@pytest.mark.slow
 def test_label_is_translated_and_found_like_the_name_in_the_code(editor, declare):
     declare(Setting(1, label=gettext_lazy("Password")))
     with translation.override("de"):
@@ -411,7 +393,6 @@ class Picky(forms.TextInput):
         return super().get_context(name, value, attrs)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("widget", [Picky, forms.PasswordInput({"required": "required"})])
 def test_no_widget_makes_the_browser_require_a_value(editor, declare, widget):
     declare(Setting("", type=lambda: forms.CharField(widget=widget, required=False)))

@@ -16,7 +16,6 @@ OPEN = f"{EDIT}?name=OPEN"
 WARNING = "OPEN: the rule for staff makes no difference, because it is on for everybody else too."
 
 
-@pytest.mark.slow
 def test_base_value_comes_after_the_rules_for_editors_and_viewers(editor, staff):
     config.set("LIMIT", Conditional(10, {"staff": 50}))
     page = markup_of(editor.get(LIMIT))
@@ -34,7 +33,6 @@ def test_rule_without_effect_is_named_before_at_and_after_the_save(editor):
     assert WARNING in editor.text(OPEN)
 
 
-@pytest.mark.slow
 def test_plain_value_has_no_box_no_tabs_and_nothing_unfolded(editor):
     page = markup_of(editor.get(LIMIT))
     assert not re.search(r"raft-overview|raft-tabs|<details[^>]* open", page)
@@ -71,7 +69,6 @@ def test_row_of_the_history_has_undo_and_one_link_to_the_rest(editor, elsewhere)
     assert f'href="{HISTORY}{index}/restore/"' in markup_of(editor.get(compare))
 
 
-@pytest.mark.slow
 def test_page_of_a_setting_has_a_history_only_after_a_change(editor):
     config.set("LIMIT", 20, apply_at=timezone.now() + timedelta(days=1))
     assert 'id="history"' not in markup_of(editor.get(LIMIT))

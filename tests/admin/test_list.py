@@ -59,7 +59,6 @@ def test_navigation_leads_to_what_one_may_see(editor, staff):
     assert tabs(staff("view_group_look"), LIST) == ["Settings", "History", "Scheduled"]
 
 
-@pytest.mark.slow
 def test_trouble_in_the_cluster_is_reported_on_every_page(editor, monkeypatch):
     assert "See the status" not in editor.text(LIST)
     monkeypatch.setattr(health, "check_state", lambda: health.Readiness(("no leader",)))
@@ -71,7 +70,6 @@ def test_trouble_in_the_cluster_is_reported_on_every_page(editor, monkeypatch):
         assert expected in editor.text(url)
 
 
-@pytest.mark.slow
 def test_page_that_knows_what_is_wrong_does_not_guess(editor, monkeypatch, failing):
     failing(NotLeaderError(None, 3))
     assert "No leader is known" in text_of(editor.send(LIST, status=503, LIMIT="30"))
@@ -84,14 +82,12 @@ def test_page_that_knows_what_is_wrong_does_not_guess(editor, monkeypatch, faili
     assert "No leader is known" not in page
 
 
-@pytest.mark.slow
 def test_settings_stand_in_their_groups_in_order_of_declaration(editor):
     assert names(editor) == list(SETTINGS)
     page = editor.text(LIST)
     assert page.index("Look") < page.index("Orders") < page.index("Settings without a group")
 
 
-@pytest.mark.slow
 def test_group_that_is_declared_in_parts_comes_together(editor, update_raft_config):
     parts = {
         "A": Setting(1, group="One"),
@@ -110,7 +106,6 @@ def test_row_tells_the_value_and_who_changed_it_last(editor, elsewhere):
     assert "<time datetime=" in row
 
 
-@pytest.mark.slow
 def test_reset_and_undo_are_on_the_settings_page_and_not_in_its_row(editor, elsewhere):
     elsewhere(LIMIT=20)
     row = rows(editor.get(LIST))["LIMIT"]
@@ -120,7 +115,6 @@ def test_reset_and_undo_are_on_the_settings_page_and_not_in_its_row(editor, else
     assert "Undo" in page
 
 
-@pytest.mark.slow
 def test_label_replaces_the_name_in_code_which_the_search_still_finds(editor, update_raft_config):
     declared = {
         "MAX_QTY": Setting(1, label="Basket size"),
@@ -134,7 +128,6 @@ def test_label_replaces_the_name_in_code_which_the_search_still_finds(editor, up
     assert "config.MAX_QTY" in editor.text(f"{EDIT}?name=MAX_QTY")
 
 
-@pytest.mark.slow
 def test_reset_setting_still_tells_who_reset_it(editor, elsewhere):
     elsewhere(LIMIT=20)
     elsewhere(reset=["LIMIT"], user="carol")
@@ -169,7 +162,6 @@ def test_row_tells_the_limits_of_a_number(editor, update_raft_config):
 # -- edited in the list
 
 
-@pytest.mark.slow
 def test_changes_of_several_groups_are_saved_as_one(editor):
     shown = f"{LIST}?q=s"
     page = editor.send(shown, OPEN=None, LIMIT="30", LOOSE="2", comment="Quiet day")
@@ -193,7 +185,6 @@ def test_review_and_errors_are_about_the_changed_settings_alone(editor):
     assert (config.OPEN, config.LIMIT) == (False, 40)
 
 
-@pytest.mark.slow
 def test_conflict_in_the_list_asks_about_that_setting(editor, elsewhere):
     data = editor.form(LIST)
     elsewhere(LIMIT=20)
@@ -203,7 +194,6 @@ def test_conflict_in_the_list_asks_about_that_setting(editor, elsewhere):
     assert (config.LIMIT, config.NOTE) == (30, "Hello")
 
 
-@pytest.mark.slow
 def test_undo_beside_a_setting_leaves_the_others_of_its_entry(editor, elsewhere):
     index = elsewhere(LIMIT=20, OPEN=False)
     undo = f"{HISTORY}{index}/revert/?name=LIMIT"
@@ -212,14 +202,12 @@ def test_undo_beside_a_setting_leaves_the_others_of_its_entry(editor, elsewhere)
     assert (config.LIMIT, config.OPEN) == (10, False)
 
 
-@pytest.mark.slow
 def test_long_value_is_edited_on_its_own_page(editor, elsewhere):
     elsewhere(NOTE="x" * 5000)
     assert "value-NOTE" not in editor.form(LIST)
     assert editor.form(f"{EDIT}?name=NOTE")["value-NOTE"] == "x" * 5000
 
 
-@pytest.mark.slow
 def test_filters_find(editor, elsewhere):
     elsewhere(LIMIT=20)
     for query, found in [
@@ -239,7 +227,6 @@ def test_filters_find(editor, elsewhere):
         assert names(editor, query) == found, query
 
 
-@pytest.mark.slow
 def test_unknown_group_is_refused_and_not_taken_for_an_empty_one(editor):
     page = text_of(editor.get(f"{LIST}?group=No+such+group", status=400))
     assert "Please correct the filter." in page
@@ -284,7 +271,6 @@ def test_long_list_comes_in_pages_that_keep_the_filters(editor, update_raft_conf
     assert 'href="?q=number&amp;page=49"' in markup_of(page)
 
 
-@pytest.mark.slow
 def test_outside_text_is_escaped(editor, elsewhere):
     elsewhere(SITE_NAME="<script>x</script>", user="<b>bob</b>")
     page = markup_of(editor.get(LIST))
@@ -311,7 +297,6 @@ def test_styles_and_scripts_carry_the_nonce_of_the_policy(editor, settings):
         assert [tag for tag in tags if 'nonce="n0nce"' not in tag] == [], url
 
 
-@pytest.mark.slow
 def test_breadcrumbs_have_the_markup_of_the_admin(editor):
     found = r'<(\w+) class="breadcrumbs"'
     [theirs] = re.findall(found, markup_of(editor.get("/admin/auth/group/")))
@@ -319,7 +304,6 @@ def test_breadcrumbs_have_the_markup_of_the_admin(editor):
         assert re.findall(found, markup_of(editor.get(url))) == [theirs], url
 
 
-@pytest.mark.slow
 def test_no_page_has_inline_script_or_style(editor):
     page = markup_of(editor.get(LIST))
     main = page[page.index('id="content-main"') :]
@@ -338,7 +322,6 @@ def test_default_keeps_its_lines(editor, elsewhere):
     assert '<span class="raft-value">10</span>' in markup_of(editor.get(f"{EDIT}?name=LIMIT"))
 
 
-@pytest.mark.slow
 def test_each_page_leads_to_the_next(editor, update_raft_config, monkeypatch):
     monkeypatch.setattr("raft_config.admin.settings.page.PAGE_SIZE", 1)
     declared = {f"S{number}": Setting(number) for number in range(20)}
@@ -347,13 +330,11 @@ def test_each_page_leads_to_the_next(editor, update_raft_config, monkeypatch):
         assert 'page=10"' in editor.get(url).content.decode()
 
 
-@pytest.mark.slow
 def test_line_ends_that_a_browser_rewrites_are_no_change(editor, elsewhere):
     elsewhere(NOTE="one\rtwo")
     assert "Saved: LIMIT 10 → 11." in text_of(editor.send(LIST, LIMIT="11", NOTE="one\r\ntwo"))
 
 
-@pytest.mark.slow
 def test_fieldsets_decide_the_order_in_the_list_and_in_a_group(editor, update_raft_config):
     declared = {name: Setting(1) for name in "ABCD"}
     fieldsets = {"Late": ("D", "C"), "Early": ("A",)}
@@ -362,7 +343,6 @@ def test_fieldsets_decide_the_order_in_the_list_and_in_a_group(editor, update_ra
         assert re.findall(r'name="value-(\w)"', markup_of(editor.get(url))) == list(names)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("language", ["en", "de"])
 def test_dates_and_times_have_one_format_and_no_day_is_a_bare_weekday(
     editor, settings, update_raft_config, language

@@ -54,7 +54,6 @@ def test_summary_shows_the_order_if_a_named_user_may_get_another_value(base, rul
     assert brief(Setting(base), Conditional(base, rules)) == summary
 
 
-@pytest.mark.slow
 def test_warning_names_the_earlier_rule_and_does_not_call_the_later_one_needless(editor):
     value = Conditional(10, {"staff": 50, "user is admin": 10})
     (warning,) = ChangePlan({"LIMIT": value}).effects().consequences

@@ -75,7 +75,6 @@ def problem_on(response):
     return text
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("action", "error"),
     [
@@ -96,7 +95,6 @@ def test_what_the_leader_answers_is_reported(node, editor, action, error):
     assert Event.objects.filter(kind="operator").get().detail.startswith("Failed: ")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("action", ["remove", "set-url"])
 def test_leader_that_loses_its_peers_in_the_midst_of_it_says_that_it_is_not_known(
     node, editor, action
@@ -113,7 +111,6 @@ def test_leader_that_loses_its_peers_in_the_midst_of_it_says_that_it_is_not_know
     assert "is unknown" in problem_on(editor.client.post(page(action)))
 
 
-@pytest.mark.slow
 def test_leader_that_is_deposed_in_the_midst_of_it_says_so(node, editor):
     elect(node)
     took = threading.Event()
@@ -135,7 +132,6 @@ def test_leader_that_is_deposed_in_the_midst_of_it_says_so(node, editor):
     problem_on(editor.client.post(page("remove")))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("action", ["remove", "snapshot", "drain", "set-url"])
 def test_database_that_is_locked_is_reported(node, editor, monkeypatch, action):
     elect(node)
@@ -148,7 +144,6 @@ def test_database_that_is_locked_is_reported(node, editor, monkeypatch, action):
     assert "database is locked" in problem_on(editor.client.post(page(action, concerned)))
 
 
-@pytest.mark.slow
 def test_node_that_removed_itself_still_shows_its_page(node, admin_user):
     elect(node)
     browser = Browser(admin_user)

@@ -48,7 +48,6 @@ def test_another_value_with_an_earlier_end_is_saved_as_the_editor_chooses(
     assert (served(), config.meta.index) == (expected, index)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("button", ["_enter", "_save"])
 def test_neither_reading_is_chosen_in_advance(editor, button):
     plan(500, None, 9)
@@ -61,7 +60,6 @@ def test_neither_reading_is_chosen_in_advance(editor, button):
     assert (len(bars(again)), config.LIMIT) == (2, 500)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("value", "start", "end", "expected"),
     [
@@ -104,7 +102,6 @@ def test_the_sentence_beside_save_announces_the_question(editor):
     assert "500 until" not in sentence.text
 
 
-@pytest.mark.slow
 def test_a_reading_is_not_saved_over_a_change_made_meanwhile(editor):
     plan(500, None, 9)
     question = editor.send(LIMIT, 200, LIMIT="5", expires_at=typed(2))
@@ -132,7 +129,6 @@ def test_a_correction_can_be_requested_or_made_in_an_emergency(
     assert served() == [(None, 5), (2, 10)]
 
 
-@pytest.mark.slow
 def test_beside_an_older_node_there_is_only_one_reading(editor, monkeypatch):
     monkeypatch.setattr(type(get_node()), "all_speak", lambda _node, version: version < 5)
     plan(500, None, 9)
@@ -149,7 +145,6 @@ def open_plan(editor, schedule_id):
     return editor.get(f"{SCHEDULES}{schedule_id}/edit/")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("choice", "value"), [("mine", 35), ("theirs", 25)])
 def test_a_plan_that_a_colleague_has_edited_is_a_conflict_and_keeps_their_times(
     editor, choice, value
@@ -167,7 +162,6 @@ def test_a_plan_that_a_colleague_has_edited_is_a_conflict_and_keeps_their_times(
     assert (served(), len(history.scheduled())) == ([(None, 10), (2, value), (9, 10)], 1)
 
 
-@pytest.mark.slow
 def test_new_times_for_a_plan_that_a_colleague_has_edited_keep_their_value(editor):
     schedule_id = plan(20, 1, 9)
     form = open_plan(editor, schedule_id)
@@ -206,7 +200,6 @@ def test_a_plan_that_has_started_meanwhile_keeps_what_was_typed(editor, end):
         assert served() == [(None, 35), *([(9, 10)] if end else [])]
 
 
-@pytest.mark.slow
 def test_a_new_start_for_a_plan_that_has_started_meanwhile_is_dropped(editor):
     form = open_plan(editor, plan(20, 1, 9))
     with time_machine.travel(at(2)):
@@ -218,7 +211,6 @@ def test_a_new_start_for_a_plan_that_has_started_meanwhile_is_dropped(editor):
         assert served() == [(None, 35), (9, 10)]
 
 
-@pytest.mark.slow
 def test_a_plan_that_was_cancelled_meanwhile_can_be_saved_as_a_new_one_with_its_rules(editor):
     schedule_id = config.set("LIMIT", Conditional(20, {"staff": 1}), apply_at=at(1))
     form = open_plan(editor, schedule_id)
@@ -233,7 +225,6 @@ def test_a_plan_that_was_cancelled_meanwhile_can_be_saved_as_a_new_one_with_its_
     assert history.timeline("LIMIT").spans[1].state.cases == (("staff", 1),)
 
 
-@pytest.mark.slow
 def test_a_conflict_in_the_form_of_a_plan_that_is_gone_names_the_colleague(editor):
     schedule_id = plan(20, 1)
     form = open_plan(editor, schedule_id)
@@ -246,7 +237,6 @@ def test_a_conflict_in_the_form_of_a_plan_that_is_gone_names_the_colleague(edito
     assert "olga" in text_of(conflict)
 
 
-@pytest.mark.slow
 def test_a_temporary_value_that_was_ended_meanwhile_keeps_what_was_typed(editor):
     schedule_id = plan(20, None, 9)
     form = open_plan(editor, schedule_id)
@@ -282,7 +272,6 @@ def test_the_form_of_a_plan_that_is_gone_changes_only_what_its_user_may_change(e
     assert history.scheduled() == []
 
 
-@pytest.mark.slow
 def test_the_form_of_a_running_value_has_no_start(editor):
     running = open_plan(editor, plan(20, None, 9)).text
     scheduled = open_plan(editor, plan(30, 10, 12)).text
@@ -305,7 +294,6 @@ def test_saving_the_same_scheduled_change_again_makes_no_copy(editor, end):
     assert len(history.scheduled()) == 1
 
 
-@pytest.mark.slow
 def test_a_scheduled_change_that_another_has_overridden_can_be_made_again(editor):
     plan(20, 1)
     plan(30, 1)
@@ -316,7 +304,6 @@ def test_a_scheduled_change_that_another_has_overridden_can_be_made_again(editor
     assert served() == [(None, 10), (1, 20)]
 
 
-@pytest.mark.slow
 def test_a_program_is_warned_of_a_copy_and_cancelling_one_says_that_the_value_still_comes(editor):
     first = plan(20, 1, 9)
     change = {"value": 20, "apply_at": at(1).isoformat(), "expires_at": at(9).isoformat()}
@@ -380,7 +367,6 @@ def test_the_history_offers_to_undo_a_cancellation_or_an_edit_only_while_that_wo
     assert undo_links(editor, HISTORY) == []
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("url", [HISTORY, LIMIT])
 def test_no_page_offers_an_undo_that_is_too_late(editor, url):
     early_start = edit_schedule(plan(20, 1), apply_at=None).index

@@ -59,7 +59,6 @@ def review(editor, value, start, end):
     return editor.send(LIMIT, 200, LIMIT=value, apply_at=typed(start), expires_at=typed(end))
 
 
-@pytest.mark.slow
 def test_the_page_draws_a_bar_only_where_there_is_a_plan(editor):
     assert "raft-plan-bar" not in editor.get(LIMIT).content.decode()
     plan(20, 1, 9)
@@ -73,7 +72,6 @@ def test_the_page_draws_a_bar_only_where_there_is_a_plan(editor):
     assert "Scheduled: 35 from" in editor.text(LIST)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("first", "second", "expected"),
     [
@@ -97,7 +95,6 @@ def test_the_longer_sale_goes_on_without_a_question(editor, first, second, expec
     assert editor.get(LIMIT).content.decode().count("raft-planned") == len(expected) - 1
 
 
-@pytest.mark.slow
 def test_beside_a_node_of_0_2_0_the_review_says_that_the_longer_sale_ends(editor, monkeypatch):
     monkeypatch.setattr(type(get_node()), "all_speak", lambda _node, version: version < 5)
     plan(20, None, 9)
@@ -110,7 +107,6 @@ def test_beside_a_node_of_0_2_0_the_review_says_that_the_longer_sale_ends(editor
     assert served() == [(None, 20), (2, 50), (3, 10)]
 
 
-@pytest.mark.slow
 def test_a_copy_that_0_2_0_stored_goes_on_and_is_named_when_its_sale_is_shortened(editor):
     sale = plan(20, 1, 9)
     plan(50, 2, 3)
@@ -151,7 +147,6 @@ def test_an_undo_that_would_lose_two_plans_is_not_offered_and_says_so(editor):
     assert "does not fully restore the earlier schedule, which was: LIMIT is 10" in text_of(page)
 
 
-@pytest.mark.slow
 def test_an_offer_that_is_out_of_date_saves_nothing(editor):
     index = plan(20, 1, 9)
     page = review(editor, 35, 1, 9)
@@ -165,13 +160,11 @@ def test_an_offer_that_is_out_of_date_saves_nothing(editor):
     assert served() == [(None, 10), (1, 21), (9, 10)]
 
 
-@pytest.mark.slow
 def test_a_plan_with_other_settings_is_not_offered_for_replacement(editor):
     plan(20, 1, 9, SITE_NAME="Sale")
     assert offers(review(editor, 50, 2, 10)) == {}
 
 
-@pytest.mark.slow
 def test_an_overlap_of_two_settings_has_their_bars_and_one_warning(editor):
     plan(20, 1, 9, SITE_NAME="Sale")
     times = {"apply_at": typed(2), "expires_at": typed(10)}
@@ -383,7 +376,6 @@ def test_going_back_leaves_out_what_the_user_may_not_change(
     assert bool(limited.forbidden) == bool(permissions)
 
 
-@pytest.mark.slow
 def test_a_sale_under_a_former_name_keeps_its_end_on_the_page(editor, update_raft_config):
     plan(20, None, 2)
     renamed = {"CAP": Setting(10, renamed_from="LIMIT")}
@@ -395,7 +387,6 @@ def test_a_sale_under_a_former_name_keeps_its_end_on_the_page(editor, update_raf
     assert "Then back to 10." in text_of(editor.send_again(page, **{"value-CAP": "21"}))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("verb", "typed"), [("edit", {"LIMIT": "7"}), ("end", {})])
 def test_second_click_says_that_the_plan_was_changed(editor, verb, typed):
     sale = config.set("LIMIT", 20, expires_at=timezone.now() + timedelta(hours=2))
@@ -409,7 +400,6 @@ def test_second_click_says_that_the_plan_was_changed(editor, verb, typed):
     editor.post(url, changed(form, LIMIT="8"), 409 if verb == "edit" else 404)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("when", [{}, {"when": "now", "apply_at": "", "expires_at": ""}])
 def test_form_of_0_1_0_sets_a_permanent_value_during_a_sale(editor, when):
     config.set("LIMIT", 20, expires_at=START)

@@ -31,7 +31,6 @@ def result():
     return rollouts.status("LIMIT").state, list(current_state("LIMIT").cases)
 
 
-@pytest.mark.slow
 def test_only_the_rule_of_the_rollout_is_marked(editor):
     page = markup_of(editor.get(LIMIT))
     assert re.findall(r'number="(\d)" data-raft-rollout-rule', page) == ["1"]
@@ -167,7 +166,6 @@ def test_page_says_who_keeps_the_value_after_a_take_back(editor):
     assert note in markup_of(editor.get(LIMIT))
 
 
-@pytest.mark.slow
 def test_file_that_is_uploaded_for_an_exception_outlasts_the_take_back(editor, update_raft_config):
     update_raft_config(SETTINGS={"TERMS": Setting(None, type="file")})
     config.TERMS = SimpleUploadedFile("terms.txt", b"old")

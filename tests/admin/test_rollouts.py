@@ -43,7 +43,6 @@ def test_editor_starts_it_with_the_suggested_steps_and_moves_it_on_to_everybody(
     assert (config.LIMIT, rollouts.status("LIMIT").changes[0].note.user) == (20, "admin")
 
 
-@pytest.mark.slow
 def test_headline_of_a_rollout_that_an_editor_took_back_says_so(editor):
     rollouts.start("LIMIT", 20, [("50 %", "1h")])
     rollouts.take_back("LIMIT")
@@ -64,13 +63,11 @@ def test_review_has_the_dates_and_nothing_starts_before_it(editor):
     assert [step.seconds for step in rollouts.status("LIMIT").rollout.steps][:2] == [5400, 2592000]
 
 
-@pytest.mark.slow
 def test_flag_is_offered_with_its_other_value(editor):
     start(editor, f"{LIST}rollout/?name=OPEN")
     assert (rollouts.status("OPEN").as_data()["value"], config.OPEN) == (False, True)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("typed", "problem"),
     [
@@ -175,7 +172,6 @@ def test_old_page_takes_no_second_step_but_can_take_it_back(editor):
     assert "No roll-out of LIMIT is under way" in press(editor, "pause", 200, old)
 
 
-@pytest.mark.slow
 def test_timeline_draws_both_rates_and_says_why_it_was_taken_back(editor):
     rollouts.start("LIMIT", 20, [("50 %", "1h")])
     supervisor = Supervisor()
@@ -190,7 +186,6 @@ def test_timeline_draws_both_rates_and_says_why_it_was_taken_back(editor):
     assert re.search(r"Taken back: \d+ of .* Failed requests since the step began", text_of(page))
 
 
-@pytest.mark.slow
 def test_other_change_says_that_it_ends_the_rollout(editor):
     rollouts.start("LIMIT", 20, [("50 %", "1h")])
     review = editor.send(LIMIT, 200, LIMIT="5")
@@ -230,7 +225,6 @@ def test_viewer_sees_the_timeline_but_cannot_change_it(editor, staff):
     viewer.get(f"{LIST}rollout/?name=NONE", 404)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "value", "steps"),
     [

@@ -167,7 +167,6 @@ def test_json_that_may_be_none_can_be_emptied(declare):
     assert input_of(declare, Setting(None, type=dict)).clean(" ") is None
 
 
-@pytest.mark.slow
 def test_choice_of_several_is_one_group_with_a_name(declare, editor):
     declare(Setting([], choices=[("a", "A"), ("b", "B")]))
     page = editor.get("/admin/raft_config/storedvalue/edit/?name=KEY").text

@@ -63,7 +63,6 @@ def test_nothing_scheduled_says_so(editor):
     assert "No change is scheduled." in editor.text(SCHEDULES)
 
 
-@pytest.mark.slow
 def test_node_that_nothing_drives_tells_why_a_change_is_late(editor, plan, update_raft_config):
     update_raft_config(STANDBY_DRIVER=False)
     assert "raft_node" not in editor.text(SCHEDULES)
@@ -85,7 +84,6 @@ def test_each_row_starts_from_what_the_row_before_it_leaves(editor):
     assert page.count("Edit") == 2  # an end has no row of its own
 
 
-@pytest.mark.slow
 def test_end_of_a_temporary_value_that_was_changed_since_announces_no_change(editor, elsewhere):
     later = timezone.now() + timedelta(hours=1)
     proposals.propose({"LIMIT": 30, "OPEN": False}, expires_at=later)
@@ -146,7 +144,6 @@ def test_cancel_whose_answer_was_lost_is_reported_as_done_when_it_is_sent_again(
     assert history.scheduled() == []
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("schedule_id", [0, 999, 10**40])
 def test_cancel_of_what_is_not_pending_is_a_clear_404(editor, plan, schedule_id):
     plan(LIMIT=30)
@@ -163,7 +160,6 @@ def test_cancel_of_what_was_made_meanwhile_is_a_clear_404(editor, plan):
     )
 
 
-@pytest.mark.slow
 def test_overdue_change_is_reported_on_every_page(editor, plan):
     plan(LIMIT=30)
     ScheduledChange.objects.update(apply_at=time.time() - 3600)
@@ -182,14 +178,12 @@ def test_cancel_is_offered_only_to_those_who_may_cancel_all_of_it(editor, staff)
     assert "Ask an administrator" in eve.text(url, status=403)
 
 
-@pytest.mark.slow
 def test_start_of_a_day_is_not_called_midnight(editor):
     day = timezone.localdate() + timedelta(days=3)
     saved = editor.send(LIMIT, LIMIT="30", apply_at=f"{day}T00:00")
     assert f"In force from {day:%A} {day} 00:00." in text_of(saved)
 
 
-@pytest.mark.slow
 def test_page_whose_id_was_lost_says_so_and_works_the_next_time(editor):
     index = config.set("LIMIT", 20, apply_at=timezone.now() + timedelta(days=1))
     refused = editor.send(f"{SCHEDULES}{index}/cancel/", 400, nonce="lost")
@@ -197,7 +191,6 @@ def test_page_whose_id_was_lost_says_so_and_works_the_next_time(editor):
     assert "Cancelled the scheduled change of LIMIT." in text_of(editor.send_again(refused))
 
 
-@pytest.mark.slow
 def test_many_plans_are_listed_in_pages_with_their_warnings(editor, monkeypatch):
     monkeypatch.setattr("raft_config.admin.history.schedules.PAGE_SIZE", 2)
     start = timezone.now() + timedelta(days=1)

@@ -72,7 +72,6 @@ def test_each_state_is_one_line_with_one_action_and_has_its_filter(
     assert re.search(rf" from [^(]*\({settings.TIME_ZONE}\)", request)
 
 
-@pytest.mark.slow
 def test_filter_for_scheduled_changes_finds_a_running_temporary_value_too(editor):
     tomorrow = timezone.now() + timedelta(days=1)
     config.set("LIMIT", 20, expires_at=tomorrow)
@@ -81,7 +80,6 @@ def test_filter_for_scheduled_changes_finds_a_running_temporary_value_too(editor
     assert list(rows(editor, "?state=scheduled")) == ["LIMIT", "LOOSE"]
 
 
-@pytest.mark.slow
 def test_value_that_the_code_can_no_longer_read_needs_attention(editor, update_raft_config):
     config.LIMIT = 20
     declared = {"LOOSE": Setting(1), "LIMIT": Setting("text")}

@@ -25,7 +25,6 @@ def state(editor):
     return re.findall(r'class="raft-now">([^<]*)<', markup_of(editor.get(LIST)))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "value", "expected"),
     [
@@ -52,7 +51,6 @@ def test_row_with_conditions_shows_its_state(editor, name, value, expected):
     assert state(editor) == expected
 
 
-@pytest.mark.slow
 def test_state_is_in_the_language_of_the_reader(editor, settings):
     config.set("OPEN", Conditional(False, {"staff": True, "language is de and 5 %": True}))
     settings.LANGUAGE_CODE = "de"
@@ -86,14 +84,12 @@ def test_page_that_is_old_still_switches_off(editor, elsewhere):
     assert config.context(staff=True).OPEN is False
 
 
-@pytest.mark.slow
 def test_undo_resumes(editor):
     index = config.switch_off("OPEN")
     assert "OPEN is resumed: on" in text_of(editor.send(f"{HISTORY}{index}/revert/"))
     assert config.OPEN is True
 
 
-@pytest.mark.slow
 def test_editor_hears_before_and_after_saving_that_conditions_remain(editor):
     config.set("OPEN", Conditional(True, {"staff": True}))
     page = f"{EDIT}?name=OPEN"
@@ -107,7 +103,6 @@ def test_editor_hears_before_and_after_saving_that_conditions_remain(editor):
     )
 
 
-@pytest.mark.slow
 def test_button_of_what_is_no_flag_says_what_everybody_gets_and_asks_first(editor):
     config.set("LIMIT", Conditional(30, {"staff": 0}))
     assert f'href="{OFF}LIMIT" aria-label="Give everybody 30: LIMIT">' in markup_of(
@@ -145,7 +140,6 @@ def test_viewer_sees_the_state_and_cannot_switch(editor, staff):
     assert "LIMIT cannot be switched off" in editor.text(OFF + "LIMIT", status=400)
 
 
-@pytest.mark.slow
 def test_tables_do_not_repeat_what_a_switch_off_keeps(editor):
     first = config.set("OPEN", Conditional(False, {"staff": True}))
     config.switch_off("OPEN")

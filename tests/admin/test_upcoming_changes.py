@@ -71,7 +71,6 @@ def test_warning_links_to_the_earlier_change_if_the_editor_may_cancel_it(editor,
     assert "Cancel the earlier change" not in text
 
 
-@pytest.mark.slow
 def test_list_keeps_an_input_until_a_temporary_value_runs(editor):
     config.set("LIMIT", 70, **days(300, 310))
     config.set("LOOSE", 2, **days(0, 1))
@@ -83,7 +82,6 @@ def test_list_keeps_an_input_until_a_temporary_value_runs(editor):
     assert text.count("Scheduled:") == 1
 
 
-@pytest.mark.slow
 def test_scheduled_rollout_can_be_cancelled_but_offers_no_edit(editor):
     rollout = rollouts.start("LIMIT", 70, [("10 %", "1d")], apply_at=NOW + timedelta(days=1))
     plain = proposals.propose({"LIMIT": 80}, **days(9)).index
@@ -111,7 +109,6 @@ def test_list_says_so_if_a_scheduled_change_keeps_the_present_value(editor):
     assert "Its scheduled changes have no effect on visitors" in editor.text(LIST)
 
 
-@pytest.mark.slow
 def test_pages_of_a_scheduled_rollout_do_not_show_its_internal_record(editor):
     rollout = rollouts.start("LIMIT", 70, [("10 %", "1d")], apply_at=NOW + timedelta(days=1))
     cancel = f"{SCHEDULES}{rollout}/cancel/"

@@ -60,7 +60,6 @@ def test_default_and_value_keep_their_order(declare, secret):
     assert list(config.TIERS) == ["100", "20", "5"]
 
 
-@pytest.mark.slow
 def test_order_is_kept_by_the_command_line_an_export_a_revert_and_a_snapshot(declare, node):
     declare(TIERS=Setting({}))
     command("set", f"TIERS={WRITTEN}")
@@ -85,7 +84,6 @@ def test_order_is_kept_for_some_visitors_and_in_a_schedule(declare):
     assert list(declared()["TIERS"].decode(planned.values["TIERS"])) == ["100", "20", "5"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("given", [None, forms.JSONField])
 def test_new_order_is_a_change_in_the_admin_and_for_listeners(declare, editor, given):
     declare(TIERS=Setting(TIERS, type=given))
@@ -140,7 +138,6 @@ def mode_field():
     return forms.ChoiceField(choices=[("safe", "Safe"), ("fast", "Very Fast")])
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("setting", "other", "label"),
     [
@@ -181,7 +178,6 @@ def test_enum_gives_its_members_and_takes_no_other_value(declare, editor, settin
             config.MODE = wrong
 
 
-@pytest.mark.slow
 def test_lists_and_flags_give_members_too(declare, editor):
     declare(
         ORDER=Setting([Mode.VERY_FAST, Mode.SAFE]),
@@ -200,7 +196,6 @@ def test_lists_and_flags_give_members_too(declare, editor):
     assert f"import {__name__}\n" in stubs()
 
 
-@pytest.mark.slow
 def test_value_stored_without_the_enum_is_a_member_or_is_reported(declare, editor):
     declare(A=Setting("safe"), B=Setting("safe"))
     config.update({"A": "fast", "B": "other"})
@@ -261,7 +256,6 @@ FROM_A_TABLE = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("way", FROM_A_TABLE)
 def test_table_is_queried_only_when_a_value_is_entered(declare, editor, way):
     declare(FIELDS, GROUP=FROM_A_TABLE[way]())

@@ -93,7 +93,6 @@ def test_what_is_wrong_is_reported_and_nothing_is_stored(editor):
     assert config.source("LIMIT") == "default"
 
 
-@pytest.mark.slow
 def test_value_for_nobody_is_refused(editor):
     """It is on for everybody else, so the switch of a new row is off at first."""
     response = editor.post(PAGE + "OPEN", typed(editor, "OPEN", ("", "on")), status=200)
@@ -101,7 +100,6 @@ def test_value_for_nobody_is_refused(editor):
     assert config.source("OPEN") == "default"
 
 
-@pytest.mark.slow
 def test_who_changes_the_value_for_everybody_else_sees_that_the_others_stay(editor):
     config.set("OPEN", Conditional(value=True, when={"staff": True}))
     form = editor.form(PAGE + "OPEN")
@@ -119,7 +117,6 @@ def test_an_input_that_only_begins_like_a_condition_is_no_rule(editor):
     assert history.states.current_state("LIMIT").given == Conditional(10, {"staff": 50})
 
 
-@pytest.mark.slow
 def test_change_by_somebody_else_is_not_overwritten(editor, elsewhere):
     data = typed(editor, "LIMIT", ("staff", "50"))
     elsewhere(LIMIT=7)
@@ -131,7 +128,6 @@ def test_change_by_somebody_else_is_not_overwritten(editor, elsewhere):
     assert config.context(staff=True).LIMIT == 50
 
 
-@pytest.mark.slow
 def test_their_conditions_can_be_kept_also_after_a_look_at_the_form(editor, elsewhere):
     data = typed(editor, "LIMIT", ("staff", "50"))
     index = elsewhere(LIMIT=Conditional(10, {"10 %": 7}))
@@ -142,13 +138,11 @@ def test_their_conditions_can_be_kept_also_after_a_look_at_the_form(editor, else
     assert history.changes()[0].index == index
 
 
-@pytest.mark.slow
 def test_untouched_page_saves_nothing(editor):
     assert "Nothing was changed." in text_of(editor.send(PAGE + "LIMIT"))
     assert config.source("LIMIT") == "default"
 
 
-@pytest.mark.slow
 def test_page_says_which_value_somebody_gets(editor, staff):
     staff(name="eve")
     config.set("LIMIT", Conditional(10, {"staff": 50, "language is de": 20}))
@@ -181,7 +175,6 @@ def test_editor_who_may_not_view_users_is_told_what_the_answer_depends_on(staff)
     assert "Assumed: language is en-us." in text
 
 
-@pytest.mark.slow
 def test_enter_saves_unless_a_visitor_is_typed_in(editor):
     data = typed(editor, "LIMIT", ("staff", "50"), _enter="")
     assert "50 : condition" in text_of(editor.post(PAGE + "LIMIT", data | {"user": "admin"}, 200))
@@ -190,7 +183,6 @@ def test_enter_saves_unless_a_visitor_is_typed_in(editor):
     assert config.context(staff=True).LIMIT == 50
 
 
-@pytest.mark.slow
 def test_form_without_rules_keeps_them_and_one_of_an_earlier_release_is_understood(editor):
     config.LIMIT = Conditional(10, {"staff": 50})
     data = typed(editor, "LIMIT")

@@ -12,7 +12,6 @@ from .conftest import SETTINGS, change, problem
 READS = ["", "MAX_ITEMS/", "history/", "diff/?from=0", "schedules/", "export/"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("path", READS)
 def test_unchanged_answer_is_304(api, path):
     change({"MAX_ITEMS": 30})
@@ -28,7 +27,6 @@ def test_unchanged_answer_is_304(api, path):
     assert api.get(path, headers={"If-None-Match": tag}).status_code == 200
 
 
-@pytest.mark.slow
 def test_etag_begins_with_the_index(api):
     index = change({"MAX_ITEMS": 30})
     other = change({"BANNER": "x"})
@@ -53,7 +51,6 @@ def test_new_default_or_permission_changes_the_etag_at_the_same_index(
 # -- If-Match, of one setting
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("shape", ['"{}"', 'W/"{}"', '"{}.0123456789ab"', '"1", "{}"'])
 def test_if_match_with_the_present_index_allows_the_change(api, shape):
     change({"MAX_ITEMS": 20})
@@ -81,7 +78,6 @@ def test_failed_if_match_is_412_and_changes_nothing(api, method):
     assert config.MAX_ITEMS == 31
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("header", ["x", "57", '"x"', '""', f'"{"9" * 30}"', f'"{2**63}"'])
 def test_if_match_that_is_no_etag_of_ours_is_412(api, header):
     response = api.put("MAX_ITEMS/", {"value": 1}, headers={"If-Match": header})

@@ -59,7 +59,6 @@ def parsed(text):
     return fields
 
 
-@pytest.mark.slow
 def test_each_entry_is_sent_as_one_event(stream):
     change({"MAX_ITEMS": 20})
     indexes = []
@@ -79,7 +78,6 @@ def test_each_entry_is_sent_as_one_event(stream):
     assert WAITERS.count == 0
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("how", ["header", "query"])
 def test_stream_continues_after_the_last_event(stream, how):
     seen = change({"MAX_ITEMS": 20})

@@ -68,7 +68,6 @@ def test_history_is_filtered(api):
         assert names(api.get(f"history/?{query}")) == found, query
 
 
-@pytest.mark.slow
 def test_history_has_pages_and_never_splits_an_entry(api):
     for number in range(5):
         change({"MAX_ITEMS": number, "BANNER": str(number)})
@@ -120,7 +119,6 @@ def test_difference_needs_a_first_index(api):
     assert list(problem(api.get("diff/"), 400, "invalid")["errors"]) == ["from"]
 
 
-@pytest.mark.slow
 def test_point_that_the_history_does_not_reach_is_410(api, monkeypatch):
     change({"MAX_ITEMS": 30})
     shorten_history(monkeypatch, 1)
@@ -137,7 +135,6 @@ def test_point_that_the_history_does_not_reach_is_410(api, monkeypatch):
 # -- revert
 
 
-@pytest.mark.slow
 def test_entry_is_reverted_as_a_change_of_its_own(api):
     change({"MAX_ITEMS": 30})
     index = change({"MAX_ITEMS": 40, "BANNER": "x"})
@@ -239,7 +236,6 @@ def test_restore_needs_the_permission_for_all_that_it_changes(api, logged_in):
     problem(shopkeeper.post("restore/", {"index": 0, "names": ["SENDER"]}), 400, "invalid")
 
 
-@pytest.mark.slow
 def test_restore_leaves_out_settings_of_the_environment(api, update_raft_config, monkeypatch):
     update_raft_config(SETTINGS={**SETTINGS, "REGION": Setting("eu", env="SHOP_REGION")})
     change({"MAX_ITEMS": 30, "REGION": "us"})

@@ -40,7 +40,6 @@ def test_an_import_may_be_larger_than_other_bodies(api, monkeypatch):
     assert api.post("import/", file_of(BANNER=("text", "x" * 200))).status_code == 200
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("query", "names"),
     [("name=BANNER", {"BANNER"}), ("group=Mail", {"SENDER"}), ("group=Mail&name=BANNER", set())],
@@ -87,7 +86,6 @@ def test_import_of_the_present_values_changes_nothing(api):
     assert api.get("history/").data["index"] == index
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("file", "named"),
     [

@@ -192,7 +192,6 @@ def test_token_of_the_project_counts_and_the_password_of_a_proxy_is_ignored(serv
     assert value("CHECKOUT", headers=SERVICE) is False
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("user", [7, {"id": 7}])
 def test_user_that_is_no_text_is_ignored_from_a_browser_and_refused_from_a_service(service, user):
     config.CHECKOUT = on("user is 7")

@@ -53,7 +53,6 @@ def failing(monkeypatch):
 # -- what the cluster says
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("error", "answer"),
     [
@@ -175,7 +174,6 @@ def test_body_that_is_no_object_is_400(api):
         problem(api("PATCH", "", body), 400, "invalid")
 
 
-@pytest.mark.slow
 def test_wrong_field_is_400_and_named(api):
     for field in [
         {"values": []},

@@ -80,7 +80,6 @@ def test_setting_that_is_not_set_has_its_default_and_index_0(api):
     assert row["last_change"] is None
 
 
-@pytest.mark.slow
 def test_list_is_filtered(api):
     change({"MAX_ITEMS": 30})
     for query, names in [
@@ -180,7 +179,6 @@ def test_linearizable_read_asks_the_leader(api):
     assert int(response.headers["X-Raft-Config-Index"]) >= index
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "query", ["consistency=strong", "at_least=-1", "at_least=x", "at_least=9223372036854775808"]
 )

@@ -102,7 +102,6 @@ def test_change_of_what_was_not_asked_for_moves_the_index_alone(api):
     assert response.data == {"index": index, "changes": []}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("query", "names"),
     [
@@ -180,7 +179,6 @@ def test_long_history_is_returned_in_parts_without_a_gap(api, monkeypatch):
 # -- what is forgotten
 
 
-@pytest.mark.slow
 def test_index_that_is_forgotten_is_410_with_the_index_to_begin_from(api, monkeypatch):
     begin = change({"MAX_ITEMS": 30})
     shorten_history(monkeypatch, 2)

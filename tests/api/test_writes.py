@@ -23,7 +23,6 @@ def entries():
 # -- one setting
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("method", ["PUT", "PATCH"])
 def test_setting_is_set_and_read_at_once(api, method):
     response = api(method, "MAX_ITEMS/", {"value": 30, "comment": "Sale"})

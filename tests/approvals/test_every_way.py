@@ -243,7 +243,6 @@ def test_no_other_kind_of_command_reaches_a_guarded_setting(site):
     assert others == {"Command", "CancelSchedule", "MachineCommand", "SkipCommand", "Bookmark"}
 
 
-@pytest.mark.slow
 def test_only_known_modules_write_behind_the_gate():
     way = r"delivery\.send\b|delivery import (\([^)]*|.*)\bsend\b"
     way += r"|store_at_leader|node\)?(\(\))?\.(store|propose)\("

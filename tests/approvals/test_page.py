@@ -1,6 +1,5 @@
 """docs/approval.md runs from top to bottom."""
 
-import pytest
 from django.contrib import admin
 from django.contrib.auth.models import User
 
@@ -12,7 +11,6 @@ from ..cli.test_pages import Shell, require_same, sessions
 from ..project.test_docs import blocks, run
 
 
-@pytest.mark.slow
 def test_page_runs_from_top_to_bottom(bob, deploy):
     names, shell = {}, Shell(lambda _text: None)
     for where, language, text in blocks("docs/approval.md"):

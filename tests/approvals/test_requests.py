@@ -91,7 +91,6 @@ def test_approver_needs_the_permission_for_each_group_that_needs_approval(bob, d
     assert (config.PRICE, config.LIMIT) == (10, 5)
 
 
-@pytest.mark.slow
 def test_author_stays_the_author_under_another_user_name(ada, bob, deploy):
     first, second = ask(PRICE=12), ask(PRICE=13)
     ada.username = "ada.baker"

@@ -111,7 +111,6 @@ def test_raft_tick_for_some_seconds_ends_with_one_line_without_a_database(node, 
 # -- raft_node
 
 
-@pytest.mark.slow
 def test_raft_node_needs_no_broker_and_listens_to_its_own_queue(monkeypatch):
     monkeypatch.setenv("CELERY_BROKER_URL", "filesystem://")  # the project's
     app = raft_node.make_app()

@@ -120,7 +120,6 @@ def test_removed_node_and_learner_that_is_down_hold_up_no_step(sends, monkeypatc
     assert rollouts.status("FLAG").rollout.step == 1
 
 
-@pytest.mark.slow
 def test_doctor_offers_no_next_step_for_a_value_that_seems_harmful(sends):
     sends(
         "b",
@@ -147,7 +146,6 @@ def test_counts_of_several_nodes_take_it_back_although_one_has_gone_silent(sends
     assert (found.state, found.tally.new.failed) == ("taken back", 20)
 
 
-@pytest.mark.slow
 def test_chart_has_the_failures_for_which_another_node_has_taken_it_back(sends):
     supervisor = Supervisor()
     supervisor.poll()
@@ -158,7 +156,6 @@ def test_chart_has_the_failures_for_which_another_node_has_taken_it_back(sends):
     assert ([point.new for point in found.progress.points], len(found.changes)) == ([None, 1.0], 2)
 
 
-@pytest.mark.slow
 def test_node_tells_the_others_what_it_has_counted(sends, leader):
     values = visit("FLAG", range(50))
     Supervisor().poll(0)

@@ -25,7 +25,6 @@ def put(*words):
 # -- history
 
 
-@pytest.mark.slow
 def test_history_shows_who_when_from_where_what_and_why_newest_first():
     first = put("MAX_ITEMS=30", "--user", "eve", "--comment", "Sale")
     second = run("reset", "MAX_ITEMS", "--user", "bob", "--json").json["index"]
@@ -48,7 +47,6 @@ def test_history_shows_who_when_from_where_what_and_why_newest_first():
     assert found[0]["changed_at"].endswith("+00:00")
 
 
-@pytest.mark.slow
 def test_history_of_a_misspelt_name_is_refused_and_that_of_a_former_setting_shown(
     update_raft_config,
 ):
@@ -59,7 +57,6 @@ def test_history_of_a_misspelt_name_is_refused_and_that_of_a_former_setting_show
     assert len(run("history", "MAX_ITEMS").lines) == 1
 
 
-@pytest.mark.slow
 def test_history_may_be_limited():
     put("MAX_ITEMS=30", "--user", "eve")
     put("NOTE=x", "--user", "bob")
@@ -75,7 +72,6 @@ def test_history_may_be_limited():
         assert [change["name"] for change in run("history", *words, "--json").json] == names, words
 
 
-@pytest.mark.slow
 def test_changes_until_a_day_include_those_of_that_day():
     put("MAX_ITEMS=30")
     today = timezone.localdate()
@@ -86,7 +82,6 @@ def test_changes_until_a_day_include_those_of_that_day():
     assert len(run("history", "--since", today).lines) == 1
 
 
-@pytest.mark.slow
 def test_nobody_can_forge_a_line_of_the_history_or_reach_the_terminal():
     forged = "x\n9999  2030-01-01 08:00:00  root (cli, a)  TAX: 1 -> 2\x1b[2J\x9b1m\u202eevil"
     put("NOTE=x", "--comment", forged, "--user", "eve\nroot")
@@ -97,7 +92,6 @@ def test_nobody_can_forge_a_line_of_the_history_or_reach_the_terminal():
     assert run("history", "--json").json[1]["comment"] == forged
 
 
-@pytest.mark.slow
 def test_history_is_read_page_by_page():
     indexes = [put(f"MAX_ITEMS={number}") for number in range(4)]
     page = run("history", "--limit", "2", "--json").json
@@ -157,7 +151,6 @@ def test_restore_brings_everything_back_to_how_it_was():
     assert run("restore", then).lines == ["Nothing to do"]
 
 
-@pytest.mark.slow
 def test_value_that_would_be_refused_today_is_not_restored(update_raft_config):
     then = put("MAX_ITEMS=90", "NOTE=x")
     put("MAX_ITEMS=30", "NOTE=y")
@@ -169,7 +162,6 @@ def test_value_that_would_be_refused_today_is_not_restored(update_raft_config):
     assert ended.error.startswith("MAX_ITEMS: ")
 
 
-@pytest.mark.slow
 def test_name_that_nobody_declares_any_more_is_left_alone(update_raft_config):
     then = put("MAX_ITEMS=90", "NOTE=x")
     put("MAX_ITEMS=30", "NOTE=y")
@@ -183,7 +175,6 @@ def test_name_that_nobody_declares_any_more_is_left_alone(update_raft_config):
     assert config.NOTE == "y"
 
 
-@pytest.mark.slow
 def test_name_that_the_environment_decides_is_left_alone(update_raft_config, monkeypatch):
     update_raft_config(SETTINGS={"MAX_ITEMS": (20,), "PORT": Setting(1, env="SHOP_PORT")})
     then = put("MAX_ITEMS=90", "PORT=2")
@@ -244,7 +235,6 @@ def test_change_that_does_not_wait_cannot_be_cancelled():
 # -- stale
 
 
-@pytest.mark.slow
 def test_stale_shows_what_nobody_declares_and_former_names(update_raft_config):
     put("NOTE=x", "MAX_ITEMS=30", "TAX=0.07")
     assert run("stale").lines == ["Nothing is stale"]
@@ -333,7 +323,6 @@ def overtaken(monkeypatch):
     return lambda: monkeypatch.setattr(ChangePlan, "make", late)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("action", ["revert", "restore", "import"])
 def test_change_that_was_overtaken_meanwhile_is_refused_whole(action, overtaken, tmp_path):
     first = put("MAX_ITEMS=30", "NOTE=x")
@@ -350,7 +339,6 @@ def test_change_that_was_overtaken_meanwhile_is_refused_whole(action, overtaken,
     assert (config.MAX_ITEMS, config.NOTE) == (77, "")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("verb", "title"), [("revert", "Reverted"), ("restore", "Restored")])
 def test_going_back_has_the_given_reason_or_else_says_what_it_is(verb, title):
     first, second = config.set("MAX_ITEMS", 30), config.set("MAX_ITEMS", 40)

@@ -29,7 +29,6 @@ def file(tmp_path):
 # -- diff
 
 
-@pytest.mark.slow
 def test_diff_from_the_defaults_exits_with_6_if_anything_differs():
     ended = run("diff")
     assert (ended.code, ended.out) == (0, "")
@@ -38,7 +37,6 @@ def test_diff_from_the_defaults_exits_with_6_if_anything_differs():
     assert (ended.code, ended.lines) == (6, ["MAX_ITEMS: 20 -> 30"])
 
 
-@pytest.mark.slow
 def test_diff_with_a_file_tells_what_it_would_take_to_be_like_it(file):
     run("set", "MAX_ITEMS=30", "NOTE=kept", "TAX=0.07")
     path = file(MAX_ITEMS=("int", 40), NOTE=("text", "kept"), SITE_NAME=("text", "Deli"))
@@ -57,7 +55,6 @@ def test_diff_with_a_file_tells_what_it_would_take_to_be_like_it(file):
     assert run("diff", file(NOTE=("text", "kept"))).code == 0
 
 
-@pytest.mark.slow
 def test_diff_between_indexes_and_from_one_until_now():
     first = run("set", "MAX_ITEMS=30", "--json").json["index"]
     second = run("set", "MAX_ITEMS=40", "NOTE=new", "--json").json["index"]
@@ -89,7 +86,6 @@ def test_what_cannot_be_compared_is_refused(words, problem, tmp_path, monkeypatc
 # -- export
 
 
-@pytest.mark.slow
 def test_export_and_import_bring_the_settings_of_one_node_to_another(tmp_path, stdin):
     run("set", "MAX_ITEMS=30", "NOTE=a\nb", "PLANS=[1]")
     text = run("export").out
@@ -100,7 +96,6 @@ def test_export_and_import_bring_the_settings_of_one_node_to_another(tmp_path, s
     assert (config.MAX_ITEMS, config.NOTE, config.PLANS) == (30, "a\nb", [1])
 
 
-@pytest.mark.slow
 def test_export_of_names_into_a_file(tmp_path):
     index = run("set", "MAX_ITEMS=30", "NOTE=x", "--json").json["index"]
     path = tmp_path / "out.json"
@@ -124,7 +119,6 @@ def test_export_with_secrets_is_for_its_owner_only(tmp_path):
 # -- import
 
 
-@pytest.mark.slow
 def test_import_shows_what_it_changes_and_is_one_entry(file):
     run("set", "TAX=0.07")
     path = file(MAX_ITEMS=("int", 30), NOTE=("text", "x"), COLOR=("text", "red"))
@@ -168,7 +162,6 @@ def test_dry_run_shows_the_same_and_changes_nothing(file):
     assert history.changes() == []
 
 
-@pytest.mark.slow
 def test_import_of_what_is_set_already_is_no_entry(file):
     run("set", "MAX_ITEMS=30")
     ended = run("import", file(MAX_ITEMS=("int", 30)))

@@ -61,7 +61,6 @@ def as_an_earlier_release(command):
 # -- renames
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("is_pruned", [False, True])
 def test_temporary_value_ends_after_a_rename(deploy, is_pruned):
     deploy(OLD=Setting(1))
@@ -76,7 +75,6 @@ def test_temporary_value_ends_after_a_rename(deploy, is_pruned):
     assert config.NEW == 7
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("former", [("OLD", "NEW"), ("NEW", "OLD")])
 @pytest.mark.parametrize("is_from_an_earlier_release", [False, True])
 def test_temporary_value_outlives_a_second_rename(deploy, former, is_from_an_earlier_release):
@@ -96,7 +94,6 @@ def test_temporary_value_outlives_a_second_rename(deploy, former, is_from_an_ear
     assert config.NEWER == 7
 
 
-@pytest.mark.slow
 def test_change_scheduled_under_a_former_name_follows_one_under_the_new_name(deploy):
     deploy(OLD=Setting(1))
     do("set", "OLD=50", "--apply-at", "+1h")
@@ -116,7 +113,6 @@ def test_leader_moves_a_change_that_would_be_hidden_before_it_makes_it(deploy):
     assert config.NEW == 50
 
 
-@pytest.mark.slow
 def test_restore_and_undo_take_maintenance_for_no_change(deploy):
     deploy(OLD=Setting(1))
     index = do("set", "OLD=7", "--json").json["index"]
@@ -278,7 +274,6 @@ def test_share_keeps_its_visitors_through_its_whole_life(deploy, tmp_path):
         assert in_share("NEW") == visitors
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("corrected_by", ["prune", "leader"])
 def test_share_that_an_earlier_release_stored_keeps_its_visitors(deploy, monkeypatch, corrected_by):
     deploy(NEW=Setting(default=False, renamed_from="OLD"))
@@ -350,7 +345,6 @@ def test_node_whose_list_of_machines_was_pruned_repairs_itself(deploy):
     assert [change.name for change in history.changes()] == ["TERMS"]
 
 
-@pytest.mark.slow
 def test_migration_keeps_the_plans_that_only_the_log_had():
     index = do("set", "MAX_ITEMS=5", "--apply-at", "+1h", "--expires-at", "+2h", "--json").json[
         "index"
@@ -369,7 +363,6 @@ def test_migration_keeps_the_plans_that_only_the_log_had():
 # -- what must be said
 
 
-@pytest.mark.slow
 def test_value_that_cannot_be_read_is_reported(deploy):
     deploy(RETRIES=Setting("5"))
     do("set", "RETRIES=12")
@@ -390,7 +383,6 @@ def test_end_of_a_scheduled_change_is_shown():
     assert do("schedule", "--json").json[0]["expires_at"] == "2999-03-17T09:00:00+00:00"
 
 
-@pytest.mark.slow
 def test_end_that_will_change_nothing_is_not_announced():
     do("set", "MAX_ITEMS=5", "--expires-at", "+1h")
     assert "end of a temporary change" in do("schedule").out

@@ -60,7 +60,6 @@ class Shell:
         return ended.out + (f"CommandError: {ended.error}\n" if ended.error else "")
 
 
-@pytest.mark.slow
 def test_every_session_of_the_page_prints_what_the_page_says(
     update_raft_config, stdin, tmp_path, monkeypatch
 ):
@@ -79,7 +78,6 @@ def require_same(command, expected, printed):
     )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("page", ["conditions.md", "openfeature.md", "rollouts.md"])
 def test_page_on_conditions_runs_from_top_to_bottom(settings, update_raft_config, stdin, page):
     User.objects.create_user("ada", is_staff=True)

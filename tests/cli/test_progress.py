@@ -64,7 +64,6 @@ def run_on(screen, *words):
     call_command(*words, stdout=StringIO(), stderr=screen)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("is_terminal", [True, False])
 def test_long_work_of_each_command_has_a_bar_on_a_terminal_alone(
     node, tmp_path, monkeypatch, is_terminal

@@ -17,7 +17,6 @@ from .conftest import run
 START = ("rollout", "MAX_ITEMS", 30, "--step", "staff", "90m", "--step", "50%", "1d")
 
 
-@pytest.mark.slow
 def test_rollout_is_started_paused_continued_and_moved_on_to_everybody():
     assert run("rollout").lines == ["No roll-out is under way"]
     assert run(*START, "--user", "ada").lines[1:3] == ["  > staff, 90m", "    50 %, 1d"]
@@ -48,7 +47,6 @@ def test_it_shows_the_counts_and_why_the_guard_has_taken_it_back():
     assert "# Taken back: " in run("history").lines[0]
 
 
-@pytest.mark.slow
 def test_options_of_the_guard_are_kept_and_it_is_taken_back():
     assert run(*START, "--no-guard", "--json").json["guard"] is False
     assert run("rollout", "MAX_ITEMS", "--next", "--expected-index", 1).code == 5
@@ -58,7 +56,6 @@ def test_options_of_the_guard_are_kept_and_it_is_taken_back():
     assert config.source("MAX_ITEMS") == "default"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "words", ["set MAX_ITEMS 5", "reset MAX_ITEMS", "restore 0", "restore 0 --dry-run"]
 )

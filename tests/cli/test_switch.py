@@ -10,7 +10,6 @@ from .conftest import run
 OFF = "OPEN = false (switched off for everybody; kept: staff: true; else: false)"
 
 
-@pytest.mark.slow
 def test_every_action_shows_that_a_setting_is_off():
     config.set("OPEN", Conditional(False, {"staff": True}))
     assert run("switch-off", "OPEN", "--comment", "errors").lines[0] == OFF
@@ -28,7 +27,6 @@ def test_every_action_shows_that_a_setting_is_off():
     assert second[1].startswith("It was not switched off")
 
 
-@pytest.mark.slow
 def test_set_says_who_does_not_get_the_value():
     config.set("OPEN", Conditional(True, {"staff": True}))
     assert "OPEN keeps its conditions" in run("set", "OPEN", "off").lines[-1]

@@ -35,7 +35,6 @@ def write(folder, name, text):
     (folder / name).write_text(text)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "text", "is_used"),
     [
@@ -151,7 +150,6 @@ def test_project_is_found_and_the_answer_says_what_was_not_seen(
     assert "not a folder" in run("unused", tmp_path / "nowhere").error
 
 
-@pytest.mark.slow
 def test_flag_is_settled_after_90_days_with_one_value_for_everybody(update_raft_config, tmp_path):
     flags = ("ON", "RESET", "ALIKE", "OFF", "SHARE", "PLANNED", "LATER", "NEVER")
     update_raft_config(

@@ -95,7 +95,6 @@ def test_list_as_json_tells_scripts_everything_of_a_setting():
     assert (found["TAX"]["source"], found["TAX"]["index"]) == ("default", 0)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("name", "value"), VALUES)
 def test_what_get_prints_set_takes_as_the_same_value(name, value, update_raft_config, stdin):
     update_raft_config(
@@ -118,7 +117,6 @@ def test_get_asks_the_leader_on_request():
     assert run("get", "MAX_ITEMS", "--linearizable").lines == ["30"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "words", [("get", "MAX_ITEM"), ("set", "MAX_ITEM", "1"), ("reset", "MAX_ITEM")]
 )
@@ -179,7 +177,6 @@ def test_value_is_read_from_standard_input_without_its_last_line_end(stdin):
     assert config.NOTE == "one\ntwo"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
 def test_value_from_a_file_of_windows_keeps_neither_mark_nor_carriage_return(encoding, stdin):
     stdin("Käse\r\n日本\r\n".encode(encoding))
@@ -236,7 +233,6 @@ def test_same_request_id_has_one_effect():
     assert config.MAX_ITEMS == 40
 
 
-@pytest.mark.slow
 def test_expected_index_that_is_no_longer_so_is_a_conflict():
     index = run("set", "MAX_ITEMS=30", "--expected-index", "0", "--json").json["index"]
     assert run("set", "MAX_ITEMS=31", "--expected-index", index).code == 0
@@ -277,7 +273,6 @@ def test_interrupted_command_exits_as_a_shell_expects(monkeypatch):
 # -- when
 
 
-@pytest.mark.slow
 def test_scheduled_change_waits_and_one_that_expires_is_in_force_at_once():
     ended = run("set", "MAX_ITEMS=30", "--apply-at", "2999-01-31T08:00Z")
     assert ended.lines[1].startswith("Scheduled for 2999-01-31T08:00:00+00:00 (index ")

@@ -69,7 +69,6 @@ def test_learner_is_added_and_promoted(leader, peers):
     assert leader.state.configuration.by_id["d"].voter
 
 
-@pytest.mark.slow
 def test_member_is_moved_and_removed(leader):
     assert members("set-url", "c", MOVED, "--yes").code == 0
     assert leader.state.configuration.by_id["c"].address == MOVED
@@ -102,7 +101,6 @@ def test_refusal_names_force_where_it_is_safe(leader, peers, monkeypatch):
     assert leader.state.configuration.by_id["c"].address == MOVED
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("answer", ["n", "", "yess"])
 def test_nothing_is_done_unless_a_person_agrees(leader, terminal, answer):
     terminal(answer)

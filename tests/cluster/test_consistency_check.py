@@ -107,7 +107,6 @@ def put_many(node, count):
         node.propose(batch, timeout_seconds=20)
 
 
-@pytest.mark.slow
 def test_under_a_stream_of_writes_the_last_remembered_hash_is_compared(node):
     put_many(node, CHECKED_ENTRIES + 64)
     index, own = node.storage.checked_hash()
@@ -121,7 +120,6 @@ def test_under_a_stream_of_writes_the_last_remembered_hash_is_compared(node):
     assert events()[-1] == ("agreement", "c")
 
 
-@pytest.mark.slow
 def test_remembered_hash_is_that_of_its_index_however_many_entries_came_at_once(node):
     """Every node cuts its batches there: it is the hash that was at that index, not later."""
     sizes = (CHECKED_ENTRIES - node.state.last_applied - 1, 2)

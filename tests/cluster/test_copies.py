@@ -62,7 +62,6 @@ def restart(leader, peers):
         process.close()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("url", "at_home", "elsewhere", "after_an_upgrade"),
     [
@@ -165,7 +164,6 @@ def call_own_url(node):
     node.check_reachability()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("has_created_it", [False, True])
 def test_processes_that_are_left_behind_by_a_move_stop(restart, peers, has_created_it):
     driver, worker = restart("leads here", "here"), restart("leads here", "here")
@@ -207,7 +205,6 @@ def test_member_whose_database_cannot_be_written_is_not_called_a_copy(restart, m
     assert restart("leads here", "here").copies.standing() is Standing.ORIGINAL
 
 
-@pytest.mark.slow
 def test_process_asks_only_once_while_its_url_shows_its_own_marks(restart):
     node = restart("leads here")
     node.copies.require_original()
@@ -220,7 +217,6 @@ def test_process_asks_only_once_while_its_url_shows_its_own_marks(restart):
     assert node.copies.marks() == marks
 
 
-@pytest.mark.slow
 def test_moved_database_continues_when_its_web_server_is_started(restart, peers):
     node = restart("is down")
     assert node.copies.standing() is Standing.UNPROVEN
@@ -256,7 +252,6 @@ def test_copy_says_that_it_is_one_and_nothing_about_secrets(restart, peers, url,
     assert {call[2] for call in peers.calls} == {"ping"}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("url", ["leads to the original", "is down"])
 def test_detached_copy_keeps_values_and_history_and_calls_nobody(restart, peers, url):
     node = restart(url)

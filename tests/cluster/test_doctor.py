@@ -158,7 +158,6 @@ def test_every_finding_that_is_no_good_news_has_a_remedy(well, peers):
     assert "" not in found.values()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("facts", "code"),
     [
@@ -181,7 +180,6 @@ def test_what_a_peer_tells_of_itself_is_one_finding(well, peers, facts, code):
     assert list(wrong("node b")) == [code]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("generation", ["", GENERATION], ids=["JOIN", "PEERS"])
 def test_wiped_node_that_asks_to_be_added_only_has_to_be_removed(well, peers, generation):
     """raft_recover --join would find it a member again, and ask for another removal."""
@@ -193,7 +191,6 @@ def test_wiped_node_that_asks_to_be_added_only_has_to_be_removed(well, peers, ge
     assert "raft_recover" not in remedy
 
 
-@pytest.mark.slow
 def test_peer_that_refuses_says_itself_what_to_correct(well, monkeypatch, peers):
     monkeypatch.setattr(peers, "call", fail(PeerRejectedError("Compare SECRETS of both nodes.")))
     call = peers.call
@@ -218,7 +215,6 @@ def test_peer_that_fails_is_not_reported_as_gone(well, monkeypatch, peers):
     assert "Start its web server" in wrong("node b")["node-unreachable"]
 
 
-@pytest.mark.slow
 def test_way_back_is_examined_too(well, peers):
     peers.answers["probe"] = lambda **_: {"address": "http://old/raft", "problem": "no route"}
     assert list(wrong("node b")) == ["no-way-back"]
@@ -232,7 +228,6 @@ def test_own_url_that_does_not_answer_is_reported_once(well, peers):
     assert list(wrong()) == ["own-url-fails"]
 
 
-@pytest.mark.slow
 def test_this_node_tells_of_itself(well):
     NodeRow.objects.update(halted_by="Entry 9: unknown", drained=True)
     assert list(wrong("node")) == ["halted", "drained"]
@@ -284,7 +279,6 @@ def test_stopped_web_server_is_listed_before_its_consequence(node, peers):
     assert codes.index("own-url-fails") < codes.index("leader-not-heard")
 
 
-@pytest.mark.slow
 def test_missing_leader_is_reported(node, peers):
     NodeRow.objects.filter(node_id=node.state.node_id).update(current_term=1)
     peers.down = {"b", "c"}
@@ -300,7 +294,6 @@ def test_missing_leader_is_reported(node, peers):
     assert text_of("leader") == "Node b leads term 1."
 
 
-@pytest.mark.slow
 def test_removed_node_reports_its_removal_and_nothing_about_its_peers(node, peers):
     """It may not have stored its removal, and was told to correct the way to a healthy leader."""
     peers.answers["probe"] = fail(PeerRejectedError("it was removed"))
@@ -433,7 +426,6 @@ def test_peer_has_left_this_node_out_only_if_it_has_founded_an_empty_cluster_wit
     assert ("left-out-of-peers" in wrong()) is is_left_out
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("owner", "is_second_copy"),
     [({"has_changes": True}, True), ({"has_changes": False}, False)],

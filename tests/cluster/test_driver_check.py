@@ -52,7 +52,6 @@ def test_late_driver_that_is_no_celery_worker_needs_none(queue):
     assert driver.remedy.endswith("If it lasts, check what else keeps its machine busy.")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("share", "is_late"), [(0.4, False), (0.6, True)])
 def test_driver_counts_as_late_from_half_an_election_timeout_on(leader, share, is_late):
     late = share * leader.config.timing.election_timeout_seconds
@@ -63,7 +62,6 @@ def test_driver_counts_as_late_from_half_an_election_timeout_on(leader, share, i
     assert status.read().is_late is is_late
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("has_log", [False, True])
 def test_time_that_a_new_node_spends_joining_does_not_make_its_driver_late(node, has_log):
     if has_log:

@@ -76,7 +76,6 @@ def test_verify_says_which_nodes_it_has_compared_and_not_equal_if_none(leader):
     assert findings("raft_verify")[-1]["text"].startswith("equal on a, b at index")
 
 
-@pytest.mark.slow
 def test_leader_raises_the_alarm_once_and_ends_it_after_the_repair(leader, caplog):
     def compare(**digests):
         let_peers_have(leader, **digests)

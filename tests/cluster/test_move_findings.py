@@ -10,7 +10,6 @@ from ..support.peers import PATIENCE_SECONDS, put
 ON_ETCD = {"members": ("etcd",), "generation": "moved"}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("down", "code"),
     [

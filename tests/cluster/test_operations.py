@@ -80,7 +80,6 @@ def lose(leader, peers, node_id):
         eventually(lambda now=now: answered_since(leader, now) >= {"b", "c"} - {node_id})
 
 
-@pytest.mark.slow
 def test_refusal_says_that_it_can_be_forced_and_then_it_can(leader, peers):
     newcomer(peers)
     perform(add(promote=False))
@@ -98,7 +97,6 @@ def test_refusal_for_the_sake_of_the_quorum_cannot_be_forced(leader, peers):
     assert "b" in leader.state.configuration.by_id
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("c_is", ["dead for a moment", "wiped", "of another life"])
 def test_who_would_be_needed_has_to_answer_now_as_the_member_it_is(leader, peers, c_is):
     lives = {"wiped": {"incarnation": "another"}, "of another life": {"generation": "another"}}

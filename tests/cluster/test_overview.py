@@ -513,7 +513,6 @@ def test_picture_is_shown_while_every_peer_is_down(node):
     assert found.health is Health.NO_QUORUM
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("error", "code"),
     [

@@ -88,7 +88,6 @@ def page(leader, peers, tmp_path, monkeypatch):
     return leader
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("number", range(len(sessions())))
 def test_session_prints_what_the_page_says(page, peers, number):
     given, lines = sessions()[number]

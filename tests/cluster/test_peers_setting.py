@@ -333,7 +333,6 @@ def test_node_whose_url_did_not_answer_leads_again_once_it_has_no_peers(start):
 # -- nodes that move
 
 
-@pytest.mark.slow
 def test_all_nodes_may_move_at_once(start):
     """The agreed URLs reach nobody, and without a leader no other ones can be agreed on."""
     elect(start(PEERS=URLS))

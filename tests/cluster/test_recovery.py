@@ -81,7 +81,6 @@ def test_backup_comes_back_as_it_went(written):
     assert (backup.index, backup.settings) == (written.state.last_applied, 1)
 
 
-@pytest.mark.slow
 def test_backup_that_was_changed_anywhere_is_refused(written):
     for place in [5, 40, -80, -5]:
         content = bytearray(encoded(take_backup(written)))
@@ -153,7 +152,6 @@ def test_backup_asks_the_leader_by_default(written, peers, tmp_path):
 # -- restore
 
 
-@pytest.mark.slow
 def test_backup_is_restored_as_another_cluster_of_one(written, tmp_path):
     path = backup_to(tmp_path / "b")
     before = written.state
@@ -168,7 +166,6 @@ def test_backup_is_restored_as_another_cluster_of_one(written, tmp_path):
     assert audit()[0].startswith("Restored from the backup of node a")
 
 
-@pytest.mark.slow
 def test_backup_taken_amid_a_move_to_etcd_is_restored_to_be_changed(written, tmp_path):
     written.propose([put(SEAL, '"etcd"')], timeout_seconds=10)
     path = backup_to(tmp_path / "b")
@@ -228,7 +225,6 @@ def recover(*words):
     return run(*words, command="raft_recover")
 
 
-@pytest.mark.slow
 def test_survivor_of_a_lost_majority_begins_a_cluster_of_one(written, peers):
     peers.down = {"b", "c"}
     before = written.state
@@ -246,7 +242,6 @@ def test_survivor_of_a_lost_majority_begins_a_cluster_of_one(written, peers):
     written.propose([put("LIMIT", "8")], timeout_seconds=10)
 
 
-@pytest.mark.slow
 def test_recovery_is_noted_in_english_for_an_operator_of_any_language(written, peers):
     peers.down = {"b", "c"}
     with translation.override("de"):
@@ -334,7 +329,6 @@ def member_found(peers, **more):
     peers.answers["join"] = lambda **_: {"index": 12}
 
 
-@pytest.mark.slow
 def test_recovery_and_joining_show_a_progress_bar(written, peers):
     peers.down = {"b", "c"}
     screen = Screen()

@@ -108,7 +108,6 @@ def test_digest_is_that_of_all_that_is_applied(leader):
     )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("sender", "is_used"), [("x", False), ("b", False), ("x", True)])
 def test_empty_node_remembers_a_caller_that_is_not_in_its_peers(
     leader, monkeypatch, sender, is_used

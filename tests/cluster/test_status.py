@@ -136,7 +136,6 @@ def test_follower_tells_of_losses_as_the_leader_would(follower, peers, down, cod
         assert f"! Node {node_id} " in text
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("down", "code", "says"),
     [

@@ -33,7 +33,6 @@ def wrong(node):
     ]
 
 
-@pytest.mark.slow
 def test_healthy_node_is_reported_line_by_line(written):
     assert wrong(written) == []
     subjects = [finding.subject for finding in verify(written, query_peers=False)]
@@ -47,7 +46,6 @@ def test_progress_is_reported_entry_by_entry(written):
     assert screen.percents == [0, 50, 100]
 
 
-@pytest.mark.slow
 def test_findings_are_reported_in_the_language_of_who_reads_them(written):
     with translation.override("de"):
         found = verify(written, query_peers=False)
@@ -100,7 +98,6 @@ def test_damage_is_found_and_named(written, damage, subject, text):
     assert "raft_recover --join" in ended.out
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("command", "subjects"), [(b"{", ["log"]), (b'{"kind":"newer"}', [])])
 def test_entry_that_is_not_applied_yet_is_damage_only_if_garbled(written, command, subjects):
     written.dispatcher.close()
@@ -109,7 +106,6 @@ def test_entry_that_is_not_applied_yet_is_damage_only_if_garbled(written, comman
     assert [subject for subject, _ in wrong(written)] == subjects
 
 
-@pytest.mark.slow
 def test_replay_names_the_entry_that_is_missing(written):
     written.dispatcher.close()
     index = last().index - 1
@@ -145,7 +141,6 @@ def test_peers_that_hold_the_same_are_reported(written, peers):
     assert by_subject(written)["node b"].text == f"equal at index {index}"
 
 
-@pytest.mark.slow
 def test_peer_is_compared_at_its_own_index(written, peers):
     """While writes go on no two nodes stand at the same one."""
     index, digest = written.storage.digest()
@@ -154,7 +149,6 @@ def test_peer_is_compared_at_its_own_index(written, peers):
     assert by_subject(written)["node b"].level is Level.OK
 
 
-@pytest.mark.slow
 def test_peer_with_other_values_is_an_error(written, peers):
     index, _ = written.storage.digest()
     peers.answers["digest"] = lambda **_: {"index": index, "digest": "another"}

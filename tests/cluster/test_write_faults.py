@@ -67,7 +67,6 @@ def test_doctor_wakes_a_resting_node_unless_that_would_wait_for_a_lock(
     assert ("database-locked" in doctor.out) is not wakes
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("watching", [nullcontext, lambda: CaptureQueriesContext(connection)])
 def test_node_says_to_migrate_if_the_row_lacks_a_column(leader, watching):
     """SQLite would read the column's name as its value."""

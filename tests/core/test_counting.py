@@ -55,7 +55,6 @@ def asked(rig):
     return {name: count for name, count in rig.view.calls.items() if count}
 
 
-@pytest.mark.slow
 def test_heartbeat_asks_the_log_for_nothing(boss):
     effects = boss.step(Tick(), now=NOW + HEARTBEAT)
     assert len(messages_to(effects, "b")) == 1
@@ -91,7 +90,6 @@ def test_answers_to_an_append_at_the_tail_ask_the_log_for_nothing(boss, length):
     assert asked(boss) == {}
 
 
-@pytest.mark.slow
 def test_follower_takes_a_heartbeat_without_asking_its_log(lower, length):
     lower.receive("b", append_entries(2, prev=(length, 2), commit=length))
     assert asked(lower) == {}

@@ -70,7 +70,6 @@ def export_link(client):
     return html.unescape(re.search(r'href="([^"]+)">Export<', page)[1])
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("staging")
 @pytest.mark.parametrize(("names", "expected"), [((), LEFT_OUT), (NAMES, LEFT_OUT_OF_A_SELECTION)])
 def test_python_command_line_and_api_say_what_the_file_leaves_out(names, expected, root, caplog):
@@ -88,7 +87,6 @@ def test_python_command_line_and_api_say_what_the_file_leaves_out(names, expecte
     assert response.json() == data
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("staging")
 def test_admin_says_what_the_file_leaves_out_before_the_download(root):
     page = root.get(export_link(root)).content.decode()

@@ -314,7 +314,6 @@ def test_each_turn_of_a_rollout_is_named():
     ]
 
 
-@pytest.mark.slow
 def test_admin_notification_and_command_line_use_the_same_sentence(admin_client):
     config.set("SIZE", Conditional(20, {WHOLESALE: 40, "25 %": 30}))
     config.set("SIZE", Conditional(20, {"50 %": 30}))

@@ -48,7 +48,6 @@ def test_generated_sentences_are_translated_up_to_the_first_unknown_one():
         )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "typed",
     ["Restored 2024. Prices as then", "Reverted 12", "Ended early. Sold out", "Roll-out finished."],
@@ -59,7 +58,6 @@ def test_history_shows_a_typed_comment_as_it_was_typed(history_in_german, typed)
     assert typed in history_in_german()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("origin", ["rollout", "guard"])
 def test_history_translates_the_comment_of_a_rollout(history_in_german, origin):
     proposals.propose({"FEE": 6}, comment="Roll-out finished.", origin=origin)

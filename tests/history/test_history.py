@@ -180,7 +180,6 @@ def test_future_index_is_refused(do, ask):
         ask(2)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("ask", [history.texts_at, history.restoring, history.undoing])
 def test_forgotten_index_is_refused(do, ask, monkeypatch):
     shorten_history(monkeypatch, 1)

@@ -197,7 +197,6 @@ def test_an_edit_of_a_plan_that_was_cancelled_meanwhile_changes_nothing():
     assert history.scheduled() == []
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("verb", "value"),
     [
@@ -281,7 +280,6 @@ def test_ending_early_must_satisfy_clean(update_raft_config):
     assert config.FEE == 6
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("verb", "expected"),
     [

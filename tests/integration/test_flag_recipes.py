@@ -209,7 +209,6 @@ def test_nobody_changes_sides_at_the_login_and_the_guard_counts_them(follow):
     assert rollouts.status("NEW_CHECKOUT").tally.new.requests == 2 * sum(before)
 
 
-@pytest.mark.slow
 def test_flags_follow_the_clock_of_the_site(follow, client):
     def hours_with(name, day):
         hours = []
@@ -226,7 +225,6 @@ def test_flags_follow_the_clock_of_the_site(follow, client):
     assert hours_with("NIGHT_BANNER", friday) == [0, 1, 2, 3, 4, 5, 22, 23]
 
 
-@pytest.mark.slow
 def test_flag_follows_the_rules_and_the_switch_of_another(follow, client):
     follow(CONTEXT + DEPENDENCY)
     ada = Client()
@@ -236,7 +234,6 @@ def test_flag_follows_the_rules_and_the_switch_of_another(follow, client):
     assert not has(client, "ONE_CLICK")
 
 
-@pytest.mark.slow
 def test_only_a_signed_and_recent_link_gives_the_flag(follow, client, capsys):
     follow(CONTEXT + LINK)
     link = capsys.readouterr().out.split()[-1]

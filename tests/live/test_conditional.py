@@ -257,7 +257,6 @@ def test_attributes_of_the_project_work_in_any_view_or_give_the_value_for_everyb
 # -- changing
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("site")
 def test_new_value_for_everybody_leaves_the_conditions():
     config.CHECKOUT = Conditional(value=False, when={"country is CH": True})
@@ -312,7 +311,6 @@ def test_change_of_conditions_is_announced():
     assert heard == [("CHECKOUT", False, False)]
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("site")
 def test_revert_and_import_restore_conditions_exactly():
     set_at = config.set("CHECKOUT", Conditional(value=False, when={"10%": True}))
@@ -387,7 +385,6 @@ def test_preview_of_an_import_names_an_unknown_attribute():
         import_export.plan_import(exported)
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("site")
 def test_history_is_searched_in_values_and_conditions_but_not_in_their_stored_form():
     config.BANNER = Conditional("Welcome", {"staff": "Hoi"})
@@ -417,7 +414,6 @@ def test_plain_writes_do_not_ask_for_conditions_again(django_assert_num_queries)
     assert config.context(country="CH").BANNER == "Hoi"
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("site")
 @pytest.mark.parametrize("writes_between", [0, 1])
 def test_plain_write_keeps_conditions_that_another_process_has_stored(writes_between):

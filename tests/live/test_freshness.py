@@ -314,7 +314,6 @@ def test_leader_warns_only_while_a_silent_member_answers_from_another_cluster(on
     assert not warns_after(21)
 
 
-@pytest.mark.slow
 def test_no_page_tries_a_write(node, admin_client, monkeypatch):
     monkeypatch.setattr("raft_config.storage.write_faults.node_transaction", pytest.fail)
     for url in ("/raft/health/ready", "/raft/metrics/", "/admin/raft_config/node/"):

@@ -60,7 +60,6 @@ def test_node_without_a_leader_is_not_ready_but_lives(node):
     assert Client().get(LIVE).status_code == 200
 
 
-@pytest.mark.slow
 def test_node_that_applies_nothing_more_is_not_ready(node):
     elect(node)
     node.storage.halt("Upgrade this node.")

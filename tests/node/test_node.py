@@ -198,7 +198,6 @@ def test_nothing_is_sent_when_the_commit_fails(node, peers):
     assert node.state.role.name == "follower"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "leads_on"), [("database or disk is full", False), ("database is locked", True)]
 )
@@ -306,7 +305,6 @@ def test_proposal_returns_once_it_is_applied_here(leader):
     assert version_file_of(get_config()).words[1] == accepted.index + 1
 
 
-@pytest.mark.slow
 def test_proposal_that_another_process_commits_returns_as_well(leader, make):
     waiting = make(silence(), clock=leader.clock)
     wait = in_thread(lambda: waiting.propose([put("X", "1")], timeout_seconds=20))
@@ -322,7 +320,6 @@ def test_proposal_on_a_follower_names_the_leader(node):
         node.propose([put("X", "1")], timeout_seconds=1)
 
 
-@pytest.mark.slow
 def test_command_that_no_node_could_apply_never_reaches_the_log(leader):
     before = leader.state.last_log_index
     for command in (b"{", b"\xff", json.dumps({"kind": "rename"}).encode()):
@@ -364,7 +361,6 @@ def test_change_waits_only_for_a_member_whose_release_is_unknown(node, monkeypat
     assert clock.monotonic() == pytest.approx(5 if waits else 1, abs=0.3)
 
 
-@pytest.mark.slow
 def test_change_waits_for_a_node_that_joins_before_its_web_server_answers(node, monkeypatch):
     elect(node)
     node.transport.down = {"d"}
@@ -521,7 +517,6 @@ def test_follower_asks_its_database_who_leads_unless_it_did_a_moment_ago(node, m
     assert not found
 
 
-@pytest.mark.slow
 def test_waiting_for_an_index_ends_when_another_process_applies_it(node, make):
     assert node.wait_until_applied(0, timeout_seconds=0)
     assert not node.wait_until_applied(1, timeout_seconds=0.02)
@@ -543,7 +538,6 @@ REFUSALS = [
 ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("refusal", "error"), REFUSALS)
 def test_refusal_becomes_the_error_that_says_what_to_do(node, refusal, error):
     found = error_for(Refused(refusal, "b"), node.state.current_term)
@@ -882,7 +876,6 @@ DURABLE = [
 ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("message", "expected"), DURABLE)
 def test_what_promises_is_flushed_and_stepped_once(node, message, expected):
     node.receive(from_peer(node, append(1)))

@@ -116,7 +116,6 @@ def test_leader_without_a_majority_stores_nothing_after_a_rest(node):
     assert node.state.last_log_index == before
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "ask",
     [

@@ -28,7 +28,6 @@ from .receivers import SECRET, TOKEN
 NOW = 4_000_000_000
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("retry_after", "seconds"),
     [("900", 900), (formatdate(NOW + 60, usegmt=True), 60), ("soon", 2), ("9" * 400, 86_400)],
@@ -144,7 +143,6 @@ def test_deferred_address_gets_the_mail_later_and_nobody_gets_it_twice(configure
     assert mailbox.mails[2][1]["To"] == ", ".join(TEAM["MAIL"])
 
 
-@pytest.mark.slow
 def test_refused_address_is_a_finding_and_holds_up_nobody(configure, mailbox):
     configure(TEAM)
     mailbox.refusals = {"bob@example.com": "550 No such user"}
@@ -160,7 +158,6 @@ def test_refused_address_is_a_finding_and_holds_up_nobody(configure, mailbox):
     assert codes() == []
 
 
-@pytest.mark.slow
 def test_attempt_to_reach_a_silent_mail_server_ends(configure, mailbox, settings, monkeypatch):
     """Without a timeout of the project, its thread and its socket would stay for ever."""
     configure(TEAM)
@@ -186,7 +183,6 @@ def test_mail_that_reaches_nobody_waits(configure, mailbox):
     assert run("notify", "--send").lines[0].startswith("team: 1 waiting: failed (SMTP 554 for ada")
 
 
-@pytest.mark.slow
 def test_backend_without_smtp_gets_one_mail_for_all(configure, settings):
     if django.VERSION >= (6, 1):
         settings.MAILERS = {"default": {"BACKEND": "django.core.mail.backends.locmem.EmailBackend"}}

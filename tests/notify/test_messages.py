@@ -323,7 +323,6 @@ def test_text_in_slack_mentions_nobody_and_adds_no_line(hook, configure):
     ]
 
 
-@pytest.mark.slow
 def test_mail_arrives_with_the_same_id_after_a_refusal_and_no_forged_header(configure, mailbox):
     configure({"MAIL": ["team@example.com", "boss@example.com"], "NAME": "team"})
     config.set("NOTE", "Grüße", user="ada\r\nBcc: eve@example.com")
@@ -341,7 +340,6 @@ def test_mail_arrives_with_the_same_id_after_a_refusal_and_no_forged_header(conf
     ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("call", [record, f"{__name__}.record", record_later])
 def test_callable_gets_what_a_webhook_gets(hook, configure, call):
     heard.clear()

@@ -85,7 +85,6 @@ def test_site_is_noted_when_it_starts_because_it_may_move_before_any_change(hook
     assert hook.values == [1, 2]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("differs", ["SECRET_KEY", "ALLOWED_HOSTS", "DEBUG", "targets"])
 def test_copy_with_another_setting_is_muted(hook, move, settings, configure, differs):
     config.set("LIMIT", 1)
@@ -160,7 +159,6 @@ def test_answer_to_each_change_says_that_the_node_is_muted(hook, configure, sett
     assert declined.content.count(b"This node is muted") == 1
 
 
-@pytest.mark.slow
 def test_detached_copy_is_muted_even_with_the_settings_of_production(hook, move):
     config.set("LIMIT", 1)
     move()

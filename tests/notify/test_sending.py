@@ -39,7 +39,6 @@ def test_changes_arrive_in_order_and_once_and_add_nothing_to_the_history(hook):
     assert run("stale").code == 0
 
 
-@pytest.mark.slow
 def test_new_target_gets_the_next_change_and_not_the_past(hook, configure):
     configure()
     config.set("LIMIT", 1)
@@ -134,7 +133,6 @@ def test_after_a_crash_only_the_last_message_is_repeated_when_the_lease_ends(hoo
     assert hook.taken[1] == hook.taken[2]
 
 
-@pytest.mark.slow
 def test_pause_from_a_clock_that_was_ahead_is_not_waited_for(hook):
     config.set("LIMIT", 1)
     hook.status = 500
@@ -159,7 +157,6 @@ def test_slow_receiver_delays_no_change_no_driver_and_no_other_target(hook, conf
         assert (slow.values, hook.values) == ([1, 2], [1, 2])
 
 
-@pytest.mark.slow
 def test_receiver_that_never_answers_has_failed(hook, monkeypatch):
     monkeypatch.setattr(channels, "ANSWER_SECONDS", 0.05)
     hook.may_answer.clear()
@@ -197,7 +194,6 @@ def test_skipping_drops_what_waits(hook):
     assert hook.values == [2]
 
 
-@pytest.mark.slow
 def test_skipping_one_message_lets_the_later_ones_through(hook):
     hook.status = lambda body: 422 if b"FEE" in body else 200
     config.set("FEE", 2)
@@ -226,7 +222,6 @@ def test_target_is_told_if_the_history_has_forgotten_its_messages(hook, monkeypa
     assert hook.values == [3, 4, 5]
 
 
-@pytest.mark.slow
 def test_tests_of_a_project_send_only_to_targets_of_their_own(hook, configure, monkeypatch):
     real = {"NOTIFY": [hook.target]}
     monkeypatch.setattr(compat.settings_at_start(), "raft_config", real)

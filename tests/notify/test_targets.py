@@ -59,7 +59,6 @@ def test_wrong_target_is_reported_without_repeating_its_url(set_raft_config, giv
         assert TOKEN not in repr(SafeExceptionReporterFilter().get_safe_settings())
 
 
-@pytest.mark.slow
 def test_empty_url_stops_neither_the_site_nor_another_target(hook, configure, caplog):
     configure({"SLACK": ""}, hook.target)
     config.set("LIMIT", config.LIMIT + 1)

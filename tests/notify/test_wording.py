@@ -63,7 +63,6 @@ def test_long_value_that_is_scheduled_is_compared_with_the_one_of_that_time(hook
     assert hook.taken[1]["data"]["text"].splitlines()[1] == "BLOCKED: Added a.org"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("letter", ["x", "&", "\N{ROCKET}"])
 def test_chat_gets_2000_characters_at_most_and_who_made_the_change(hook, configure, letter):
     names = [f"TEXT_{number}" for number in range(40)]
@@ -91,7 +90,6 @@ def test_body_that_is_too_large_loses_its_largest_values_and_says_so(set_raft_co
     assert data["changes"][1] == {"name": "TEXT_0", "group": "", "is_reset": True}
 
 
-@pytest.mark.slow
 def test_message_about_a_request_links_to_it_if_the_address_is_known(
     hook, configure, settings, update_raft_config
 ):
@@ -118,7 +116,6 @@ def test_message_about_a_request_links_to_it_if_the_address_is_known(
     assert url() == f"https://office.example.com{page}"
 
 
-@pytest.mark.slow
 def test_text_has_the_label_and_data_the_name(hook, configure):
     configure(hook.target, declared={"CART_HOLD": Setting(timedelta(1), label="Cart reservation")})
     config.CART_HOLD = timedelta(14)

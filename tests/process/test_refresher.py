@@ -212,7 +212,6 @@ def test_new_connection_may_take_longer_than_a_query(database, monkeypatch, grac
     assert found == limit
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("slow_login", "connections_used"), [(math.inf, 2), (-1.0, 1)])
 def test_connection_to_a_pooler_is_kept_only_if_logging_in_is_slow(
     database, monkeypatch, slow_login, connections_used

@@ -151,7 +151,6 @@ def _forgotten():
         known.update(before)
 
 
-@pytest.mark.slow
 @pytest.mark.django_db(transaction=True)
 @pytest.mark.usefixtures("_forgotten")
 @pytest.mark.parametrize("page", PAGES_ABOUT_THE_PROJECT)
@@ -210,7 +209,6 @@ def test_template_of_the_page_shows_the_setting_twice(set_raft_config) -> None:
     assert Template(text).render(Context(context)).count("Corner shop") == 2
 
 
-@pytest.mark.slow
 @pytest.mark.django_db(transaction=True)
 def test_template_of_the_page_shows_the_logo_once_there_is_one(
     tmp_path: Path, set_raft_config

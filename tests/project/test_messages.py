@@ -118,7 +118,6 @@ def test_command_line_speaks_the_language_of_the_project():
     assert ended.error.startswith("設定 NO_SUCH はありません。")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("language", messages.PLURALS)
 def test_catalogue_counts_as_its_language_does(language):
     found = polib.pofile(str(messages.catalogue(language)))

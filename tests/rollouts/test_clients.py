@@ -75,7 +75,6 @@ def test_browser_is_one_visitor_before_and_after_it_gets_its_cookie(supervisor):
     assert sum(visitors_counted()) == 1
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("cookie", ["", f"{VISITOR_COOKIE}=kept"])
 def test_token_client_counts_once_although_middleware_has_read_before_its_login(supervisor, cookie):
     def view(request):

@@ -140,7 +140,6 @@ def test_stream_that_breaks_has_failed_and_one_that_the_visitor_leaves_has_not(s
     assert answer(lambda: FileResponse(BytesIO(b"file"))).file_to_stream is not None
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("seconds", "failed"), [(20, 0), (31, 1), (90, 1)])
 def test_slow_request_counts_once_and_has_failed_after_30_seconds(
     supervisor, clock, seconds, failed
@@ -175,7 +174,6 @@ def test_requests_of_a_killed_process_stop_the_step_and_then_take_it_back(superv
     assert rollouts.status("CART").state == "taken back"
 
 
-@pytest.mark.slow
 def test_read_through_a_context_counts_for_the_request_and_so_does_a_failure_within(supervisor):
     def view(_request):
         with config.context(user="ada"):
@@ -203,7 +201,6 @@ def test_read_of_a_task_that_outlives_its_request_is_no_request_that_never_ends(
     assert (counted(supervisor), counting.running) == ((0, 0), set())
 
 
-@pytest.mark.slow
 def test_counts_are_kept_while_the_database_fails(supervisor, monkeypatch):
     def refuse(*_):
         raise OperationalError
@@ -215,7 +212,6 @@ def test_counts_are_kept_while_the_database_fails(supervisor, monkeypatch):
     assert counted(supervisor) == (9, 0)
 
 
-@pytest.mark.slow
 def test_process_that_lacks_the_setting_leaves_the_turn_to_the_others(supervisor, deploy):
     visit("CART", range(60), fails=bool)
     deploy("OTHER")
@@ -225,7 +221,6 @@ def test_process_that_lacks_the_setting_leaves_the_turn_to_the_others(supervisor
     assert rollouts.status("CART").state == "taken back"
 
 
-@pytest.mark.slow
 def test_step_stays_held_until_a_person_moves_it_on():
     supervisor = Supervisor()
     rollouts.start("CART", True, [*HALF, ("60 %", "1h")], min_requests=20)
@@ -242,7 +237,6 @@ def test_step_stays_held_until_a_person_moves_it_on():
     assert not rollouts.status("CART").is_held
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("steps", "chances"),
     [

@@ -28,7 +28,6 @@ def supervisor(set_raft_config, tmp_path, transactional_db):
     return Supervisor()
 
 
-@pytest.mark.slow
 def test_step_with_too_few_requests_ends_on_time_and_the_last_one_waits_for_evidence(supervisor):
     rollouts.start("CART", True, STEPS)
     visit("CART", range(20))

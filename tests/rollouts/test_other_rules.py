@@ -150,7 +150,6 @@ def test_take_back_drops_an_absorbed_rule_that_an_exception_overrides():
     assert cases() == [("5 %", False), OUT, IN]
 
 
-@pytest.mark.slow
 def test_exception_goes_before_a_leftover_share_which_the_next_step_widens():
     config.BETA = Conditional(False, {"30 %": True}, salt="an earlier name")
     before = visit("BETA", VISITORS)

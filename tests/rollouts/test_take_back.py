@@ -36,7 +36,6 @@ def roll_out_harm(steps):
     return rollouts.status("LIMIT").changes[-1]
 
 
-@pytest.mark.slow
 def test_guard_removes_a_leftover_share_and_names_who_keeps_the_value():
     config.LIMIT = Conditional(10, {"user is ada": 50, "staff": 20, "50 %": 50})
     change = roll_out_harm(HALF)

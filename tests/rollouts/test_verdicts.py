@@ -153,7 +153,6 @@ def test_visitors_with_a_higher_chance_do_not_make_the_new_value_look_like_them(
     assert found.outcome == "passes", found
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("chance", [0.01, 0.5])
 def test_visitors_are_estimated_from_their_buckets(chance):
     draws = (Draw(("id", 0), str(n), n < 10_000 * chance, chance) for n in range(10_000))

@@ -210,7 +210,6 @@ def test_shares_follow_each_other_so_that_each_has_its_size():
     assert all(900 < found[colour] < 1100 for colour in ("red", "blue", None))
 
 
-@pytest.mark.slow
 def test_share_that_grows_in_one_country_moves_nobody_in_another():
     before, after = (
         values({f"country is CH and {share} %": True, "country is DE and 10 %": True}, country="DE")
@@ -251,7 +250,6 @@ def test_share_of_an_attribute_moves_its_visitors_together():
     assert set(values({"100 % of tenant": True})) == {None}
 
 
-@pytest.mark.slow
 def test_share_of_an_attribute_takes_no_places_from_a_share_of_the_visitors():
     assert values({"50 % of tenant": False, "10 %": True}) == values({"10 %": True})
 

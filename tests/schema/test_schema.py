@@ -89,7 +89,6 @@ def test_default_decides_the_type_and_the_stored_text_names_it(default, kind, te
     assert setting.from_json(setting.to_json(default)) == default
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("kind", "values"),
     [

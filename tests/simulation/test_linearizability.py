@@ -398,7 +398,6 @@ def is_legal_run(order: Sequence[Operation]) -> bool:
     return True
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", SEEDS)
 def test_every_history_of_a_real_register_is_linearizable(seed: int) -> None:
     rng = random.Random(seed)

@@ -61,7 +61,6 @@ def test_approval_makes_the_whole_change_once():
     assert version_needed(FILE) == version_needed(APPROVE) == 3
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("second", "conflicts", "status"),
     [

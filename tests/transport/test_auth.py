@@ -119,7 +119,6 @@ def test_messages_signed_by_an_independent_implementation_are_accepted():
 # -------------------------------------------------------- every signed part, one change
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", sorted(signed_request()))
 def test_no_bit_of_a_request_header_can_change(name):
     request, receiver = signed_request(), node("b")
@@ -128,7 +127,6 @@ def test_no_bit_of_a_request_header_can_change(name):
             receive({**request, name: value}, receiver)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", sorted(signed_request()))
 def test_no_bit_of_a_reply_header_can_change(name):
     (request, reply), sender = exchange(), node("a")
@@ -500,7 +498,6 @@ GARBAGE = [
 ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("value", GARBAGE, ids=lambda value: repr(value)[:20])
 @pytest.mark.parametrize("name", sorted(signed_request()))
 def test_garbage_in_a_header_is_an_authentication_error(name, value):
@@ -542,7 +539,6 @@ def test_a_path_cannot_smuggle_signed_lines():
         receive(signed_request(), path=f'{PATH}\n"content-digest": sha-256=:x:')
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(20))
 def test_no_random_damage_is_accepted_or_raises_anything_else(seed):
     rng = random.Random(seed)

@@ -187,7 +187,6 @@ def test_traceparent_of_a_stranger_makes_no_span(node, spans):
     assert spans() == ()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("header", ["", "x", "00-0-0-00", "9" * 5000, f"{PARENT}-more"])
 def test_malformed_traceparent_changes_nothing_but_the_trace(node, spans, header):
     body = encode_envelope(from_peer(node, append(1)))

@@ -480,7 +480,6 @@ def test_incomplete_body_is_400(node):
     assert view_with(Stream(b"x", OSError("reset")), vote()).status_code == 400
 
 
-@pytest.mark.slow
 @override_settings(DATA_UPLOAD_MAX_MEMORY_SIZE=10)
 def test_djangos_limit_for_forms_does_not_refuse_a_batch(node):
     batch = messages.AppendEntries(3, 0, 0, (Entry(1, 3, bytes(3_000_000)),), 0)

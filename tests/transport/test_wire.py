@@ -374,7 +374,6 @@ def test_a_newer_sender_may_add_fields_at_every_depth_but_leave_none_out(message
     refused(json.dumps(found), "term")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("message", GOLDEN, ids=name_of)
 @pytest.mark.parametrize("value", [None, True, 7, "x", [], {}, [[]], [{}], {"a": 1}], ids=repr)
 def test_no_field_accepts_a_value_of_another_kind(message, value):
@@ -482,7 +481,6 @@ def test_a_chunk_beyond_the_end_of_its_snapshot_is_refused():
         )
 
 
-@pytest.mark.slow
 @given(st.data())
 def test_no_damage_raises_anything_else(data):
     body = bytearray(encode_envelope(envelope(data.draw(st.sampled_from(list(GOLDEN))))))

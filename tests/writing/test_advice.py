@@ -190,7 +190,6 @@ def test_after_a_day_gets_a_warning_unless_the_attribute_is_a_date(update_raft_c
     assert warnings_about(flag(*clear, "joined at least 2025-08-01", "joined after 2024")) == []
 
 
-@pytest.mark.slow
 def test_command_line_and_python_warn_too(caplog):
     assert (
         "Did you mean “de”?" in run("set", "FLAG", "off", "--when", "language is German", "on").out

@@ -238,7 +238,6 @@ def test_a_rollout_does_not_start_over_a_temporary_value():
     assert config.FEE == 5
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("before", [WITH_STAFF, None])
 def test_a_temporary_value_ends_on_time_while_the_setting_is_switched_off(before):
     if before:

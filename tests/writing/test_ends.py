@@ -16,7 +16,6 @@ from .sales import at, in_admin, made, save, timeline, warnings
 pytestmark = pytest.mark.usefixtures("deploy", "wait")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("remove", [proposals.cancel_schedule, proposals.edit_schedule])
 def test_a_sale_that_begins_has_not_the_end_of_a_plan_that_was_removed(wait, remove):
     config.set("FEE", 20, apply_at=at(1), expires_at=at(5))
@@ -91,7 +90,6 @@ def forget_the_records_of_starts():
     assert PlanRecord.objects.filter(origin="schedule").delete()[0]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("is_of_earlier_release", [False, True])
 def test_equal_values_of_one_author_each_have_their_own_end(wait, is_of_earlier_release):
     config.set("FEE", 20, apply_at=at(2), expires_at=at(9), user="ada", comment="Same")
@@ -104,7 +102,6 @@ def test_equal_values_of_one_author_each_have_their_own_end(wait, is_of_earlier_
     assert end_times() == [at(5).timestamp(), at(9).timestamp()]
 
 
-@pytest.mark.slow
 def test_permanent_value_takes_no_end_from_an_equal_temporary_one(wait):
     config.set("FEE", 20, apply_at=at(2))
     config.set("FEE", 20, apply_at=at(1), expires_at=at(5))

@@ -45,7 +45,6 @@ def patch(browser, **body):
     return browser.client.patch("/api/settings/", body, content_type="application/json")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("name", "interface"), WAYS)
 def test_the_answer_is_the_usual_one_or_asks_for_a_retry(name, interface, deploy, ada):
     number = VERBS[name].before(deploy)
@@ -58,7 +57,6 @@ def test_the_answer_is_the_usual_one_or_asks_for_a_retry(name, interface, deploy
     assert version() == before + 1
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("approval", [False, True])
 def test_the_api_names_an_id_with_which_a_retry_stores_nothing_more(approval, deploy, ada):
     deploy(approval=approval)

@@ -64,7 +64,6 @@ def test_uploaded_picture_is_served_to_visitors(client):
     assert config.LOGO.read() == PNG
 
 
-@pytest.mark.slow
 def test_file_of_several_parts_arrives_whole(settings, client):
     content = b"%PDF-" + bytes(range(256)) * 3000
     config.TERMS = ContentFile(content, name="terms.pdf")
@@ -117,7 +116,6 @@ def test_file_that_is_no_picture_is_refused(name, content, text):
     assert not FileContent.objects.exists()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "content", "is_shown"),
     [("a.svg", SVG, True), ("a.html", b"<script>", False), ("a.txt", b"<script>", True)],
@@ -242,7 +240,6 @@ def test_text_of_a_file_is_taken_back():
         assert config.TERMS.read() == b"Be kind."
 
 
-@pytest.mark.slow
 def test_command_line_names_a_file_instead_of_printing_it(capsys):
     config.LOGO = Conditional(None, {"staff": ContentFile(PNG, name="logo.png")})
     call_command("raft_config", "list")
@@ -304,7 +301,6 @@ def test_old_file_that_is_set_again_cannot_be_dropped_meanwhile(monkeypatch):
     assert FileContent.objects.get().stored_at == later
 
 
-@pytest.mark.slow
 def test_visitors_can_have_other_pictures():
     config.LOGO = Conditional(
         ContentFile(PNG, name="a.png"), {"staff": ContentFile(GIF, name="b.gif")}

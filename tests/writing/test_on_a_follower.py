@@ -144,7 +144,6 @@ WAYS_BACK_TO_30 = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("way", WAYS_BACK_TO_30)
 def test_a_node_that_is_behind_does_not_say_that_there_is_nothing_to_do(way, behind, ada):
     WAYS_BACK_TO_30[way](ada)
@@ -209,7 +208,6 @@ def test_without_a_leader_a_dry_run_works_and_warns(behind, capsys, command):
     assert capsys.readouterr().err.count("may be old") == 1
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("path", "body"),
     [

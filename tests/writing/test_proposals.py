@@ -204,7 +204,6 @@ RETRIED = [
 ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("error", RETRIED, ids=lambda error: type(error).__name__)
 def test_attempt_that_failed_is_made_again_under_the_same_request_id(node, error):
     follow(node)
@@ -229,7 +228,6 @@ def test_next_attempt_goes_to_the_leader_that_is_known_by_then(node):
     assert values(node) == {"LIMIT": 20}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "error", [InvalidCommandError("too large"), ConflictError(("LIMIT",))], ids=repr
 )
@@ -259,7 +257,6 @@ CERTAIN = [
 ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("error", CERTAIN, ids=lambda error: type(error).__name__)
 def test_failure_of_which_nothing_can_be_stored_is_reported_as_it_is(node, error):
     follow(node)

@@ -73,7 +73,6 @@ def test_removing_the_redundant_rules_changes_the_value_of_no_visitor(rules):
         assert whole.case_for(visitor, "salt")[1] == rest.case_for(visitor, "salt")[1]
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("site")
 def test_python_and_the_command_line_warn(caplog):
     config.set("FLAG", Conditional(value=True, when={"staff": True}))

@@ -224,7 +224,6 @@ class Memberships(Journal):
         return [translation.gettext("Monday"), timezone.get_current_timezone_name()]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("command", ["name a missing row", "delete a row that is named"])
 def test_command_that_breaks_a_foreign_key_is_answered_with_the_error(command):
     """At the commit it would fail on every node, and no later entry would ever be applied."""

@@ -295,15 +295,7 @@ INTERFACES = {"python": by_python, "cli": by_cli, "api": by_api, "admin": by_adm
 def each_way(*verbs):
     ways = [(name, interface) for name in verbs for interface in INTERFACES]
     ways = [way for way in ways if getattr(VERBS[way[0]], way[1])]
-    return [pytest.param(*way, marks=[pytest.mark.slow] * is_slow(*way)) for way in ways]
-
-
-def is_slow(name, interface):
-    if interface == "admin":
-        return name not in ("set", "revert", "edit")
-    # These differ from "set" only in what is stored, which is the same for each interface.
-    is_like_set = name in ("set during a sale", "set during a roll-out", "set with conditions")
-    return is_like_set and interface != "python"
+    return [pytest.param(*way) for way in ways]
 
 
 def attempts_at(name, interface, number, browser):
@@ -324,7 +316,6 @@ def test_a_retry_gets_the_same_answer_and_stores_nothing(name, interface, deploy
     assert (next(attempts), version()) == (first, before + 1)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["schedule", "import", "revert", "edit", "keep", "take back"])
 def test_a_retry_prints_the_same_json(name, deploy):
     attempts = by_cli(VERBS[name].cli, VERBS[name].before(deploy), None, "--json")
@@ -396,7 +387,6 @@ def test_a_retry_of_an_approval_tells_only_what_its_reader_may_see(deploy, ada):
     assert ("PRICE" in str(first), "OPEN" in str(partly), "PRICE" in str(partly)) == (1, 1, 0)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("words", ["set COST=13 --expires-at +1d", "reset COST", "stale --prune"])
 def test_a_retry_after_a_rename_has_the_present_name(words, deploy, update_raft_config):
     changed(deploy)
@@ -477,7 +467,6 @@ def test_a_write_that_has_tried_again_by_itself_is_found_by_its_id(
 # -- End now
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("interface", INTERFACES)
 @pytest.mark.parametrize("times", [{}, {"expires_at": SOON}], ids=["for good", "temporary"])
 def test_end_now_does_not_overwrite_a_change_that_was_made_meanwhile(

@@ -79,7 +79,6 @@ VERBS = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("verb", VERBS)
 def test_a_verb_acts_on_all_of_an_interrupted_sale_and_is_undone(verb):
     make_plan, *expected = VERBS[verb]
@@ -155,7 +154,6 @@ def test_a_program_ends_both_sales_and_says_so_once():
     assert timeline() == "is 50 until 1h, then 7 until 2h, then 5."
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "change",
     [
@@ -178,7 +176,6 @@ def test_an_undo_gives_a_sale_its_end_again_also_after_a_switch(change):
     assert (timeline(), history.scheduled()[0].schedule_id) == (before, sale)
 
 
-@pytest.mark.slow
 def test_a_permanent_value_gets_no_end_from_an_equal_temporary_one():
     save(20, None, 9)
     config.FEE = 20
@@ -472,7 +469,6 @@ def test_undo_of_an_edit_that_added_a_setting_cancels_it_and_names_the_lost_plan
     assert (timeline(), timeline("BANNER")) == ("stays 5.", "stays none.")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("end", [None, 9])
 @pytest.mark.parametrize("is_running", [False, True])
 def test_undo_of_an_early_start_schedules_the_change_again_with_its_reason(end, is_running):

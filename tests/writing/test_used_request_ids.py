@@ -39,9 +39,8 @@ def ways_with_an_id():
     names = [name for name in VERBS if name not in ("approve", "decline", "withdraw")]
     for way in each_way(*names):
         name, interface = way.values
-        is_quick = interface == "python" or name == "switch off"
         if interface != "admin":
-            yield pytest.param(name, interface, marks=[] if is_quick else [pytest.mark.slow])
+            yield name, interface
 
 
 @pytest.mark.parametrize(("name", "interface"), list(ways_with_an_id()))
@@ -80,7 +79,6 @@ CHANGES_OF_ONE_SETTING = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("first", "second"),
     [
@@ -190,7 +188,6 @@ def test_a_retry_of_an_import_keeps_its_answer_although_it_would_now_change_anot
     assert exchange.plan_import(file).propose(**SAME) == first
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", VERBS)
 def test_a_retry_is_not_refused_after_its_settings_were_changed_again(name, deploy, ada):
     attempts = attempts_at(name, "api", VERBS[name].before(deploy), ada)
