@@ -17,7 +17,7 @@ PASTED = {
     'Gießen, Bahnhof\r\nBern\r\n"Roma"; Pizza\r\n': '"Gießen, Bahnhof"\nBern\n"""Roma""; Pizza"\n',
     '"a, b"\nc, d': '"a, b"\n"c, d"\n',
 }
-PASTED_AS_IT_IS = ("a, b", "a\nb", "a, b,\nc", "a, b\tc\nd\te", '[\n"a", "b"]')
+PASTED_AS_IT_IS = ("a, b", "a\nb", "»a, b«\nc", "a, b,\nc", "a, b\tc\nd\te", '[\n"a", "b"]')
 
 
 @pytest.fixture(autouse=True)
@@ -41,6 +41,9 @@ def test_answer_fits_a_phone_and_outlasts_following_a_link(visit, axe):
     opened.value.get_by_role("button", name="Add a rule").wait_for()
     assert "PRESALE on Condition “staff”" in ada.text()
     assert ada.page.url.endswith("/lookup/")
+    ada.goto(LIST)
+    ada.page.go_back()
+    assert ada.page.locator("[name=user]").is_visible()
 
 
 def test_new_rule_on_an_own_attribute_starts_with_is(visit):
@@ -61,6 +64,11 @@ def test_cells_of_a_pasted_column_keep_their_commas(visit):
         ada.type(STOPS="")
         paste(ada.page, pasted)
         assert ada.value("STOPS") == PASTED.get(pasted, pasted)
+    ada.type(STOPS="Basel")
+    ada.page.keyboard.press("Control+a")
+    paste(ada.page, "a, b\nc")
+    ada.page.keyboard.press("Control+z")
+    assert ada.value("STOPS") == "Basel"
     ada.type(STOPS="Basel")
     paste(ada.page, next(iter(PASTED)))
     ada.press("Save")

@@ -2,6 +2,7 @@
 
 import re
 from pathlib import Path
+from unittest import mock
 
 import pytest
 from django.template import Context, Template
@@ -55,6 +56,9 @@ def test_config_that_was_imported_from_the_processors_still_reads_settings():
     imported = context_processors.config
     assert (imported.MAX_ITEMS, imported["OPEN"], imported.get("OTHER", 1)) == (3, True, 1)
     assert render_to_string("home.html", {"config": imported}).strip() == "open for 3"
+    with mock.patch("raft_config.context_processors.config.MAX_ITEMS", 4):
+        assert imported.MAX_ITEMS == 4
+    assert imported.MAX_ITEMS == 3
 
 
 def test_processor_of_another_app_is_enough(settings):

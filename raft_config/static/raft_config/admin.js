@@ -234,14 +234,22 @@ function quotePastedCells(event) {
   const isJson = /^\s*\[[^]*\]\s*$/.test(before + pasted + after);
   if (cells.length < 2 || cells.some(isPartOfRow) || isJson) return;
 
-  const isQuoted = (cell) => /^["'“„«‘].*["'“”»’]$/.test(cell);
+  const isQuoted = (cell) => /^["'“”„«»‘’].*["'“”„«»‘’]$/.test(cell);
   const needsQuotes = (cell) => Array.from(cell).some(isSeparator) && !isQuoted(cell);
   if (!cells.some(needsQuotes)) return;
   const lines = cells.map((cell) => (needsQuotes(cell) ? `"${cell.replaceAll('"', '""')}"` : cell));
   if (before && !before.endsWith("\n")) lines.unshift("");
   if (!after.startsWith("\n")) lines.push("");
   event.preventDefault();
-  input.setRangeText(lines.join("\n"), input.selectionStart, input.selectionEnd, "end");
+  insertLines(input, lines);
+}
+
+/* Only execCommand lets Ctrl+Z undo the text, but it takes seconds for thousands of lines. */
+function insertLines(input, lines) {
+  const text = lines.join("\n");
+  const isInserted = lines.length <= 500 && document.execCommand("insertText", false, text);
+  if (isInserted) return;
+  input.setRangeText(text, input.selectionStart, input.selectionEnd, "end");
   input.dispatchEvent(new Event("input", { bubbles: true }));
 }
 
@@ -258,5 +266,7 @@ document.querySelectorAll("[data-raft-count]").forEach(filterAsYouType);
 document.querySelectorAll("[data-raft-guard]").forEach(enhance);
 document.querySelectorAll("[data-raft-attention]").forEach(loadClusterWarning);
 document.addEventListener("paste", quotePastedCells);
+// Back then loads such a page with GET. Otherwise the browser would show an error instead of it.
+if (document.querySelector("[data-raft-question]")) history.replaceState(history.state, "", location.href);
 // The browser first scrolls to the saved row.
 window.addEventListener("load", () => setTimeout(releaseLongMessages));
