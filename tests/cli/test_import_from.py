@@ -453,3 +453,18 @@ def test_log_in_the_admin_names_the_record_of_the_import(old_table):
     old_table.fill(MAX_ITEMS=30)
     end_of_migrate()
     assert summary(LogEntry.objects.latest("index"), None) == "records the import from constance"
+
+
+@pytest.mark.parametrize(("zone", "has_note"), [("Europe/Zurich", True), ("UTC", False)])
+def test_datetime_in_a_list_gets_a_note_unless_the_site_is_in_utc(
+    old_table, settings, update_raft_config, zone, has_note
+):
+    settings.TIME_ZONE = zone
+    update_raft_config(SETTINGS={"OPENINGS": Setting([], type=list[dt.datetime])})
+    old_table.fill(OPENINGS=[dt.datetime(2030, 7, 1, 16, tzinfo=dt.timezone.utc)])
+    assert ("timezone.localtime()" in by_hand().out) == has_note
+
+
+def test_refusal_with_constance_installed_advises_to_correct_the_value_there(installed):
+    MemoryBackend._storage["MAX_ITEMS"] = 101
+    assert "Correct these values in constance" in by_hand().out

@@ -106,3 +106,8 @@ class TestSeveralNames:
         assert run("switch-off", "A", "B", "--request-id=incident") == first
         assert run("switch-off", "A", "B", "C", "--request-id=incident").code != 0
         assert self.switched_off() == "AB"
+
+
+def test_resume_accepts_a_setting_that_could_not_be_switched_off():
+    assert run("switch-off", "SITE_NAME").code == 1
+    assert "It was not switched off" in run("resume", "SITE_NAME").out
