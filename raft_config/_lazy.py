@@ -6,6 +6,8 @@ import sys
 from collections.abc import Callable, Iterable, Mapping
 from importlib import import_module
 from importlib.util import find_spec
+from inspect import currentframe
+from types import FrameType
 from typing import Any
 
 
@@ -27,7 +29,7 @@ def exports(
         if name not in modules:
             if submodules and name.isidentifier() and find_spec(f".{name}", package):
                 return import_module(f".{name}", package)
-            raise _missing_name(package, name)
+            raise _missing_name(package, name, currentframe())
         value = getattr(import_module(modules[name], package), name)
         if cache:
             setattr(sys.modules[package], name, value)
@@ -41,9 +43,9 @@ def with_hints(module: str) -> Callable[[str], Any]:
     return exports(module, {})
 
 
-def _missing_name(module: str, name: str) -> Exception:
+def _missing_name(module: str, name: str, frame_of_find: FrameType | None) -> Exception:
     error = AttributeError(f"module {module!r} has no attribute {name!r}")
-    caller = sys._getframe(1).f_back  # noqa: SLF001 - the code that has asked `find`
+    caller = frame_of_find.f_back if frame_of_find else None
     # Successful imports ask for missing names too: for `__path__`, and for a submodule.
     if name.startswith("_") or caller is None or "importlib" in caller.f_code.co_filename:
         return error
