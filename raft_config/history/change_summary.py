@@ -28,7 +28,6 @@ from ..schema.conditions import Clause, Condition
 from ..schema.conditions.conditional import quoted_operand
 from ..schema.conditions.phrases import audience, phrase, quoted_if_word, short_list
 from ..schema.differences import NEW, OLD, SAME, Part, difference, shortened
-from ..schema.lists import in_quotes_if_needed
 from .comparison import MAX_SHORT, DisplayValue, Side, edited_rules, side_of
 
 MAX_EDITED_LIST: Final = 36
@@ -366,10 +365,8 @@ class _Summarizer:
     def _write_items(self, setting: Setting[Any], items: list[Any]) -> str:
         written = self.style.write(setting, items)
         texts = [str(item) for item in items]
-        typed = [in_quotes_if_needed(text) for text in texts]
-        # Otherwise they are masked, labelled or written as JSON.
-        are_plain = written in (", ".join(texts), setting.items.on_one_line(typed))
-        if are_plain and self.style.quotes_words:
+        are_bare = written == ", ".join(texts)  # not masked, quoted, labelled or written as JSON
+        if are_bare and self.style.quotes_words:
             return ", ".join(map(quoted_if_word, texts))
         return written
 
