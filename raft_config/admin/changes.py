@@ -103,7 +103,13 @@ class RequestRow(ChangeRow):
     effect: str = ""
     is_answered: bool = False
     edits: Sequence[ValueStep] = ()
-    """The settings that are shown as a difference. Those in `steps` show only their new value."""
+    """For some of the settings in `steps`, the difference from the value that would be replaced."""
+
+    @property
+    def steps_without_edits(self) -> list[ValueStep]:
+        """The settings that show only their new value."""
+        edited = {step.name for step in self.edits}
+        return [step for step in self.steps if step.name not in edited]
 
 
 def request_rows(

@@ -1,4 +1,4 @@
-"""Tells which values of django-constance and django-waffle were never imported.
+"""Finds the values of django-constance and django-waffle that were never imported.
 
 The history alone cannot tell: a value of constance that equals its default is not copied, and it
 differs as soon as somebody edits that default. So an import from constance leaves a replicated

@@ -83,8 +83,7 @@ def _with_edits(
         command = replace(command, apply_at=None)
     differences = effects_of(command, present()).differences
     edits = [step_of(*difference) for difference in differences if difference.name in names]
-    other_steps = [step for step in row.steps if step.name not in names]
-    return replace(row, steps=other_steps, edits=edits)
+    return replace(row, edits=edits)
 
 
 class RequestPage(SavingView):
