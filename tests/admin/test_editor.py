@@ -49,7 +49,7 @@ def test_one_setting_and_one_group_have_an_editor_each(editor):
     assert "value-LOOSE" in editor.form(f"{EDIT}?group=")
 
 
-@pytest.mark.parametrize("query", ["?name=NO_SUCH", "?group=No+such", "?name=", "?name=a%00b"])
+@pytest.mark.parametrize("query", ["?name=NO_SUCH", "?group=No+such", "?name=", "?name=a%00b", ""])
 def test_what_is_not_declared_is_a_clear_404(editor, query):
     assert "or you may not see it" in editor.text(f"{EDIT}{query}", status=404)
 
@@ -184,8 +184,9 @@ def test_reset_unsets(editor, elsewhere):
 def test_setting_changed_elsewhere_and_not_here_is_not_sent_back(editor, elsewhere):
     data = editor.form(ORDERS)
     elsewhere(OPEN=False)
-    editor.post(ORDERS, changed(data, LIMIT="30"))
+    saved = editor.post(ORDERS, changed(data, LIMIT="30"))
     assert (config.OPEN, config.LIMIT) == (False, 30)
+    assert saved.url == f"{LIST}#row-LIMIT"
 
 
 @pytest.mark.slow

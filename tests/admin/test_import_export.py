@@ -11,6 +11,7 @@ from raft_config import config, history
 from raft_config.admin.settings import import_export as pages
 from raft_config.schema import Setting
 
+from ..support.html_forms import read_form
 from .conftest import LIST, SETTINGS, Browser, markup_of, text_of
 
 EXPORT = f"{LIST}export/"
@@ -116,3 +117,25 @@ def test_session_that_ended_before_the_upload_asks_for_a_login(admin_user):
     ada = Browser(admin_user)
     ada.client.logout()
     assert "your session has ended" in text_of(upload(ada, {"LIMIT": 20}, status=403, prune="on"))
+
+
+def test_export_link_shows_a_page_first_only_if_something_is_left_out(editor, update_raft_config):
+    update_raft_config(SETTINGS={"KEY": Setting("", secret=True, label="Payment key")})
+    assert editor.get(f"{EXPORT}?review")["Content-Type"] == "application/json"
+
+    config.KEY = "s3cret"
+    text = editor.text(f"{EXPORT}?review")
+
+    assert "Payment key" in text
+    assert "s3cret" not in text
+
+
+def test_upload_form_opens_without_an_error_and_keeps_its_choice_after_one(editor):
+    assert "This field is required." not in editor.text(IMPORT)
+    assert read_form(upload(editor, b"{", prune="on").text)["prune"] == "on"
+
+
+def test_file_that_the_review_could_not_send_again_is_refused_at_once(editor, settings):
+    settings.DATA_UPLOAD_MAX_MEMORY_SIZE = 100_000
+    page = upload(editor, {"NOTE": "x" * 100_000}, status=413)
+    assert "The file is too large for this page." in text_of(page)

@@ -84,8 +84,11 @@ def test_page_that_knows_what_is_wrong_does_not_guess(editor, monkeypatch, faili
 
 def test_settings_stand_in_their_groups_in_order_of_declaration(editor):
     assert names(editor) == list(SETTINGS)
-    page = editor.text(LIST)
-    assert page.index("Look") < page.index("Orders") < page.index("Settings without a group")
+    page = editor.get(LIST)
+    text = text_of(page)
+    assert text.index("Look") < text.index("Orders") < text.index("Settings without a group")
+    headings = [heading for heading, _rows in page.context["groups"]]
+    assert headings == ["Look", "Orders", "Settings without a group"]
 
 
 def test_group_that_is_declared_in_parts_comes_together(editor, update_raft_config):
@@ -183,6 +186,12 @@ def test_review_and_errors_are_about_the_changed_settings_alone(editor):
     assert "Enter a whole number." in text_of(wrong)
     editor.send_again(wrong, LIMIT="40")
     assert (config.OPEN, config.LIMIT) == (False, 40)
+
+
+def test_mistake_in_the_list_leads_to_a_form_of_that_setting_alone(editor):
+    page = editor.send(LIST, status=200, LIMIT="many")
+    assert page.context["title"] == "Change LIMIT"
+    assert [name for name in read_form(page.text) if name.startswith("value-")] == ["value-LIMIT"]
 
 
 def test_conflict_in_the_list_asks_about_that_setting(editor, elsewhere):

@@ -127,6 +127,25 @@ def test_edit_by_a_colleague_is_a_conflict_that_keeps_the_current_step(editor, c
     assert result() == ("running", [*other, ("50 %", 20)])
 
 
+def test_rule_that_a_colleague_has_removed_does_not_return_without_a_question(editor):
+    form = editor.form(LIMIT)
+    editor.post(LIMIT, changed(form, if__0=""))
+
+    editor.post(LIMIT, changed(form, **KEEP_OUT), 409)
+
+    assert result() == ("running", [("10 %", 20)])
+    assert "The other rules were edited." in editor.text(LIMIT)
+
+
+def test_edit_can_be_reviewed_although_a_step_was_taken_meanwhile(editor):
+    page = editor.get(LIMIT)
+    rollouts.next_step("LIMIT")
+
+    review = editor.send_again(page, 200, _preview="", **KEEP_OUT)
+
+    assert "keeps its step" in text_of(review)
+
+
 def test_another_rollout_during_the_edit_is_a_conflict(editor):
     form = changed(editor.form(LIMIT), **KEEP_OUT)
     rollouts.take_back("LIMIT")

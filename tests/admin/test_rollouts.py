@@ -293,3 +293,27 @@ def test_buttons_that_stop_and_finish_it_each_name_their_value(editor, update_ra
     page = editor.text(LIMIT)
     assert "Give everybody “three lessons a day”" in page
     assert "Finish with “five lessons a day” for everybody" in page
+
+
+def test_page_from_before_a_step_can_still_take_it_back_but_only_once_confirmed(editor):
+    rollouts.start("LIMIT", 20, [("10 %", "1h"), ("50 %", "1h")])
+    form = editor.form(PAGE) | {"action": "take-back"}
+    rollouts.next_step("LIMIT")
+
+    unconfirmed = editor.client.post(PAGE, form | {"_edit": "1"})
+    assert "The roll-out is not taken back yet." in text_of(unconfirmed)
+    assert rollouts.status("LIMIT").state == "running"
+
+    editor.post(PAGE, form)
+    assert rollouts.status("LIMIT").state == "taken back"
+
+
+def test_dismissed_take_back_gives_the_list_its_input_again(editor):
+    rollouts.start("LIMIT", 20, [("50 %", "1h")])
+    url = f"{LIST}dismiss/?name=LIMIT&index={rollouts.take_back('LIMIT')}"
+    editor.post(url, {"nonce": "x"})
+
+    page = editor.post(url, {"nonce": "x"}, follow=True)  # a double click
+
+    assert text_of(page).count("The take-back of LIMIT") == 1
+    assert read_form(page.text)["value-LIMIT"] == "10"

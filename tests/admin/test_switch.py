@@ -146,3 +146,23 @@ def test_tables_do_not_repeat_what_a_switch_off_keeps(editor):
     for url in (f"{DIFF}?from={first}", f"{HISTORY}{first}/restore/"):
         text = editor.text(url)
         assert ("off (switched off)" in text, "kept:" in text) == (True, False), url
+
+
+def test_page_that_switches_a_flag_off_says_so_on_its_button(editor):
+    assert 'value="Switch off for everybody"' in markup_of(editor.get(OFF + "OPEN"))
+
+
+def test_setting_that_is_not_switched_off_has_nothing_to_resume(editor):
+    assert "Nothing is left to change" in editor.text(RESUME + "LIMIT")
+
+
+def test_resume_that_is_sent_again_does_not_undo_a_later_switch_off(editor):
+    config.LIMIT = Conditional(10, {"staff": 50})
+    config.switch_off("LIMIT")
+    page = editor.get(RESUME + "LIMIT")
+    assert 'value="Resume"' in markup_of(page)
+    editor.post(RESUME + "LIMIT", read_form(page.text))
+    config.switch_off("LIMIT")
+
+    assert "this form was saved before" in text_of(editor.send_again(page))
+    assert config.context(staff=True).LIMIT == 10

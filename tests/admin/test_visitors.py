@@ -242,3 +242,19 @@ def test_secret_has_no_such_page_and_is_not_shown(editor, update_raft_config):
     page = editor.get(PAGE + "TOKEN", status=404).content.decode()
     assert "TOKEN is secret, and so the same for everybody." in page
     assert "sesame" not in page
+
+
+def test_enter_in_the_attributes_tries_an_unsaved_value_and_only_save_stores_it(editor):
+    data = editor.form(PAGE + "LIMIT") | {"value-LIMIT": "20", "known": "language=de"}
+
+    tried = editor.post(PAGE + "LIMIT", data | {"_enter": ""}, 200)
+    assert (tried.context["answer"].value, config.LIMIT) == ("20", 10)
+
+    editor.post(PAGE + "LIMIT", data | {"_save": ""})
+    assert config.LIMIT == 20
+
+
+def test_trying_an_invalid_value_shows_its_error_and_no_answer(editor):
+    tried = editor.send(PAGE + "LIMIT", 200, LIMIT="many", user="admin", _edit="try")
+    assert "Enter a whole number." in text_of(tried)
+    assert tried.context["answer"] is None
