@@ -100,6 +100,11 @@ def test_only_an_operator_is_offered_actions(staff, editor):
     assert "Add a learner" not in staff("view_node").text(CLUSTER)
 
 
+def test_only_the_tables_that_the_reader_may_view_are_linked(staff):
+    page = staff("view_node", "view_logentry").get(PICTURE)
+    assert [url for _name, url in page.context["tables"]] == ["/admin/raft_config/logentry/"]
+
+
 def test_only_node_is_neither_called_undriven_nor_offered_to_be_replaced(editor, monkeypatch):
     """It leads and commits without a driver; there is nobody to hand over to."""
     actions = ("Transfer leadership", "Drain node", "Remove node")
@@ -224,6 +229,30 @@ def test_graphs_tell_large_numbers_without_a_power_of_ten():
     found = {graph.name: graph.caption for graph in charts.graphs(samples, 40.0)}
     assert found["latency"] == "now 4980 ms, at most 12340 ms"
     assert found["commits"] == "now 1234, at most 1234"
+
+
+def test_graphs_skip_a_sample_that_has_only_writes():
+    samples = [
+        sample(1, term=3, commit_index=10),
+        sample(2, writes=1, write_seconds=0.1),
+        sample(3, term=3, commit_index=15),
+    ]
+    found = {graph.name: graph.caption for graph in charts.graphs(samples, 40.0)}
+    assert found["commits"] == "now 0.25, at most 0.25"
+    assert found["elections"] == "0 in the last hour"
+
+
+def test_graphs_count_elections_before_the_first_commit():
+    samples = [sample(1, term=1), sample(2, term=3)]
+    found = {graph.name: graph.caption for graph in charts.graphs(samples, 40.0)}
+    assert found["elections"] == "2 in the last hour"
+
+
+def test_graph_of_a_single_sample_is_a_short_line_at_the_top():
+    only = sample(1, term=1, lag_entries=4)
+    half_an_hour_later = only.at + 1800
+    found = {graph.name: graph.lines for graph in charts.graphs([only], half_an_hour_later)}
+    assert found["lag"] == ("M149.0 6.0 L151.0 6.0",)
 
 
 def test_graph_without_samples_is_empty():

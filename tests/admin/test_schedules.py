@@ -13,7 +13,8 @@ from raft_config import config, history
 from raft_config.exceptions import NotLeaderError, OutcomeUnknownError
 from raft_config.models import ScheduledChange
 from raft_config.node.node import get_node
-from raft_config.proposals import cancel_schedule
+from raft_config.proposals import cancel_schedule, edit_schedule
+from raft_config.state_machine import CancelSchedule
 from raft_config.storage.journal_tables import Measurements
 from raft_config.writing import proposals
 from raft_config.writing.sending import delivery
@@ -204,3 +205,51 @@ def test_many_plans_are_listed_in_pages_with_their_warnings(editor, monkeypatch)
     assert "never takes effect" not in first
     assert re.search("The value 23 of LIMIT, scheduled for .*, never takes effect", second)
     assert 'href="?page=2"' in editor.get(SCHEDULES).text
+
+
+@pytest.mark.parametrize(("query", "target"), [("", SCHEDULES), ("?list=", LIST)])
+def test_cancel_returns_to_the_page_that_offered_it(editor, plan, query, target):
+    url = cancel(plan(LIMIT=30)) + query
+    response = editor.post(url, editor.form(url))
+    assert response["Location"].startswith(target)
+
+
+def test_cancel_that_a_colleague_overtakes_is_a_clear_404(editor, plan, monkeypatch):
+    schedule_id = plan(LIMIT=30)
+    really_submit = delivery.submit
+
+    def submit_second(*arguments):
+        really_submit(CancelSchedule("colleague", schedule_id))
+        return really_submit(*arguments)
+
+    monkeypatch.setattr(delivery, "submit", submit_second)
+    page = editor.send(cancel(schedule_id), status=404)
+    assert "There is no such scheduled change." in text_of(page)
+
+
+def test_damaged_form_of_a_plan_that_is_gone_is_a_clear_404(editor):
+    page = editor.post(f"{SCHEDULES}999/edit/", {"shown": "["}, status=404)
+    assert "There is no such scheduled change." in text_of(page)
+
+
+def test_edit_that_is_sent_again_with_another_comment_is_saved_once(editor, plan):
+    url = f"{SCHEDULES}{plan(LIMIT=30)}/edit/"
+    data = editor.form(url) | {"value-LIMIT": "40"}
+    editor.post(url, data)
+    saved = history.scheduled()
+    editor.post(url, data | {"comment": "Once more"})
+    assert history.scheduled() == saved
+
+
+def test_old_form_does_not_replace_a_plan_that_has_gained_a_setting(editor, plan):
+    schedule_id = plan(LIMIT=30)
+    page = editor.get(f"{SCHEDULES}{schedule_id}/edit/")
+    edit_schedule(schedule_id, {"LOOSE": 2})
+    theirs = history.scheduled()
+
+    answer = editor.send_again(page, status=409, LIMIT="40")
+
+    inputs = read_form(answer.text)
+    assert inputs["value-LIMIT"] == "40"
+    assert "choice-LIMIT" not in answer.text
+    assert history.scheduled() == theirs
