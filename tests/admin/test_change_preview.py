@@ -9,9 +9,11 @@ import pytest
 from django.utils import timezone
 
 from raft_config import Conditional, config, history, rollouts
+from raft_config.admin.change_preview import missing_driver
 from raft_config.schema import Setting
 from raft_config.writing import proposals
 
+from ..support.peers import elect
 from .conftest import HISTORY, LIMIT, LIST, SCHEDULES, moment, text_of
 
 
@@ -160,3 +162,10 @@ def test_new_value_with_a_time_is_not_said_to_return(editor, time):
     saved = text_of(editor.send(LIMIT, LIMIT="20", **{time: moment(hours=2)}))
     assert "In force" in saved
     assert "The present value ends" not in saved
+
+
+def test_only_the_leader_of_a_cluster_needs_a_driver_to_be_on_time(one_of_three):
+    one_of_three.tick()
+    assert missing_driver() == ""
+    elect(one_of_three)
+    assert "Start raft_node" in missing_driver()

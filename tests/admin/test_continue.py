@@ -18,7 +18,7 @@ from raft_config.exceptions import AwaitingApprovalError
 from raft_config.node.node import get_node
 
 from ..support.html_forms import read_form
-from .conftest import LIST, SETTINGS, moment, text_of
+from .conftest import LIMIT, LIST, SETTINGS, moment, text_of
 from .test_queries import PAGES
 
 CONTINUE = {"_edit": "1", "_resumed": "key", "csrfmiddlewaretoken": "x" * 64}
@@ -115,3 +115,41 @@ def test_a_new_page_never_sees_a_form_without_a_token(editor, arguments, monkeyp
     page = editor.post(f"{LIST}export/", {"comment": "Why", **CONTINUE}, 403)
     assert "What you typed is still here." in text_of(page)
     assert config.LOOSE == 1
+
+
+def test_continue_needs_the_key_of_its_page_and_says_that_nothing_is_saved_yet(editor):
+    editor.client.handler.enforce_csrf_checks = True
+    page = editor.send(LIMIT, 403, LIMIT="30", csrfmiddlewaretoken=None)
+    assert "<h1>Not saved yet</h1>" in page.text
+    assert "Choose your files again." not in text_of(page)
+    assert len(page.cookies[COOKIE].value) == 32
+
+    editor.send_again(page, 403, csrfmiddlewaretoken=None, _resumed="guessed")
+    editor.send_again(page, 403, csrfmiddlewaretoken=None, _edit=None)
+    form = editor.send_again(page, 200, csrfmiddlewaretoken=None)
+
+    assert "Check what is below, and press the button again." in text_of(form)
+    assert config.LIMIT == 10
+
+
+def test_after_a_logout_a_link_leads_to_the_login_and_a_form_is_kept(client):
+    assert client.get(LIMIT).url.startswith("/admin/login/")
+    page = client.post(LIMIT, {"value-LIMIT": "30"})
+    assert "<h1>Log in again</h1>" in page.text
+    assert read_form(page.text)["value-LIMIT"] == "30"
+
+
+def test_empty_form_without_a_token_is_not_offered_again(editor):
+    editor.client.handler.enforce_csrf_checks = True
+    assert "CSRF verification failed." in text_of(editor.post(LIMIT, {}, 403))
+
+
+def test_secret_that_cannot_be_decrypted_is_asked_for_again(editor, update_raft_config):
+    update_raft_config(SETTINGS={"KEY": Setting("", secret=True)})
+    review = editor.send(f"{LIST}edit/?name=KEY", 200, KEY="hunter2", _preview="1")
+    update_raft_config(ENCRYPTION_KEYS=["another key for the tests, and long enough too"])
+
+    page = editor.send_again(review, 400)
+
+    assert "This node cannot decrypt the secret that you typed." in text_of(page)
+    assert config.KEY == ""

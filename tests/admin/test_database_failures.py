@@ -4,10 +4,12 @@ from contextlib import contextmanager
 
 import pytest
 from django.core.files.uploadedfile import SimpleUploadedFile
-from django.db import OperationalError, ProgrammingError, connection
+from django.db import DatabaseError, OperationalError, ProgrammingError, connection
 from django.template.response import TemplateResponse
 
 from raft_config import Conditional, Setting, config, history
+from raft_config.admin.database_failures import is_outage
+from raft_config.admin.unanswered_saves import UNANSWERED
 
 from ..support.html_forms import read_form
 from .conftest import EDIT, LIMIT, LIST, LOOK, changed, moment, text_of
@@ -47,6 +49,7 @@ def test_a_stored_change_is_never_called_lost_and_is_made_once(editor):
 
     for page in (first, second, reloaded):
         assert "not known yet" in text_of(page)
+        assert UNANSWERED in read_form(page.text)
     assert "Saved" in text_of(editor.send_again(second))
     assert len(history.changes()) == 1
 
@@ -110,3 +113,17 @@ def test_a_page_that_only_reads_says_that_the_database_has_failed(editor, caplog
 def test_a_bug_in_a_query_keeps_its_traceback(editor):
     with our_tables_fail(error=ProgrammingError), pytest.raises(ProgrammingError):
         editor.get(LIST)
+
+
+def test_a_missing_table_is_not_reported_as_an_outage():
+    with pytest.raises(DatabaseError) as failure, connection.cursor() as cursor:
+        cursor.execute("SELECT * FROM raft_config_not_migrated")
+    assert not is_outage(failure.value)
+
+
+def test_the_page_lists_only_settings_that_the_user_may_change(editor, staff):
+    form = changed(editor.form(LIST), SITE_NAME="Deli", NOTE="Closed", LIMIT="30")
+    changer = staff("change_group_look")
+    with our_tables_fail():
+        page = changer.post(LIST, form, status=503)
+    assert dict(page.context["rows"]) == {"SITE_NAME": "Deli", "NOTE": "Closed"}

@@ -267,3 +267,9 @@ def test_a_preview_that_crosses_the_save_costs_no_second_continue(admin_user):
     ada.send_again(form)
 
     assert config.LIMIT == 30
+
+
+def test_error_that_names_no_setting_is_shown_in_full(editor, failing):
+    failing(ValidationError(["Too many.", "Ask the warehouse."]))
+    page = editor.send(LIMIT, status=200, LIMIT="30")
+    assert "Too many. Ask the warehouse." in text_of(page)

@@ -75,3 +75,11 @@ def test_site_without_one_of_the_limits_keeps_the_other(settings):
     assert large_forms.read_form(request, is_trusted=True) is None
     assert request.POST.dict() == {"a": "1234", "b": "5678"}
     assert re.search(r"∞ fields and 9\sbytes", large_forms.Limit(None, 9).message)
+
+
+def test_site_without_a_size_limit_reads_a_form_with_many_fields(settings, rf):
+    settings.DATA_UPLOAD_MAX_NUMBER_FIELDS = 1
+    settings.DATA_UPLOAD_MAX_MEMORY_SIZE = None
+    request = rf.post("/", "a=1&b=2", "application/x-www-form-urlencoded")
+    assert large_forms.read_form(request, is_trusted=True) is None
+    assert request.POST.dict() == {"a": "1", "b": "2"}

@@ -15,7 +15,7 @@ from raft_config.history.timeline_text import timeline_in_words
 from raft_config.schema import Setting
 from raft_config.writing.planning.plan import plan_switch
 
-from .conftest import EDIT, LIST, SCHEDULES, SETTINGS, changed, markup_of
+from .conftest import EDIT, LIMIT, LIST, SCHEDULES, SETTINGS, changed, markup_of
 from .test_switch import OFF, button_form
 
 MONDAY = dt.datetime(2030, 1, 7, tzinfo=dt.timezone.utc)
@@ -145,3 +145,30 @@ def test_value_of_a_flag_is_quoted_in_a_sentence(editor):
     assert sentence == "BANNER is “on” for some visitors (roll-out)."
     config.set("OPEN", False, expires_at=day(8))
     assert "Keep “off” for good" in editor.text(f"{EDIT}?name=OPEN")
+
+
+def test_cancelled_rollout_is_reported_by_its_setting_and_offers_no_undo(editor):
+    schedule_id = rollouts.start("LIMIT", 50, [("10 %", "1h")], apply_at=day(12))
+    url = f"{SCHEDULES}{schedule_id}/cancel/"
+    (message,) = messages_of(editor.post(url, editor.form(url)))
+    assert message == "Cancelled the scheduled change of LIMIT."
+
+
+def test_form_that_is_sent_twice_is_logged_as_one_change(editor, caplog):
+    form = changed(editor.form(LIMIT), LIMIT="30")
+    with caplog.at_level("INFO", "raft_config"):
+        editor.post(LIMIT, form)
+        editor.post(LIMIT, form)
+    assert caplog.text.count("User 'admin' changed LIMIT") == 1
+
+
+def test_request_for_approval_is_linked_and_not_logged_as_a_change(
+    editor, update_raft_config, caplog
+):
+    update_raft_config(SETTINGS={"LIMIT": Setting(10, approval=True)})
+    form = changed(editor.form(LIMIT), LIMIT="30", comment="More staff", _reviewed="1")
+    with caplog.at_level("INFO", "raft_config"):
+        response = editor.post(LIMIT, form)
+    (message,) = get_messages(response.wsgi_request)
+    assert f'approve your request. <a href="{LIST}requests/' in str(message)
+    assert "changed LIMIT" not in caplog.text
