@@ -112,6 +112,7 @@ def test_a_new_page_never_sees_a_form_without_a_token(editor, arguments, monkeyp
         return HttpResponse()
 
     monkeypatch.setattr(SettingsPages, "export", careless)
+    editor.get(LIMIT)  # sets the CSRF cookie, without which every page refuses the form
     page = editor.post(f"{LIST}export/", {"comment": "Why", **CONTINUE}, 403)
     assert "What you typed is still here." in text_of(page)
     assert config.LOOSE == 1
