@@ -4,9 +4,10 @@ from datetime import datetime, timedelta, timezone
 
 import pytest
 
-from raft_config import history
+from raft_config import Setting, history
 from raft_config.core.log import Entry
 from raft_config.exceptions import HistoryUnavailableError
+from raft_config.history import paging, records
 from raft_config.models import Node
 from raft_config.state_machine import (
     HISTORY_ENTRIES,
@@ -251,3 +252,76 @@ def test_first_and_last_change_of_a_name_are_found_among_entries_with_several_na
     do(put({"A": "1", "B": "1"}), put({"A": "2"}), put({"A": "3", "B": "3"}), put({"A": "4"}))
     assert history.texts_at(1) == {"A": "1", "B": "1"}
     assert {name: change.index for name, change in history.latest().items()} == {"A": 4, "B": 3}
+
+
+@pytest.fixture
+def renamed(do, update_raft_config):
+    """FEE and CAP were set at the indexes 1 and 2, under their former names."""
+    declared = {
+        "FEE": Setting(0, label="Postage", renamed_from="OLD_FEE"),
+        "CAP": Setting(0, renamed_from="OLD_CAP"),
+    }
+    update_raft_config(SETTINGS=declared)
+    do(put({"OLD_FEE": "1"}), put({"OLD_CAP": "2"}))
+
+
+def indexes_of(changes):
+    return [change.index for change in changes]
+
+
+def test_history_of_a_setting_includes_only_its_own_former_names(renamed):
+    assert indexes_of(history.changes(names=["FEE"])) == [1]
+    assert indexes_of(history.latest(["FEE"]).values()) == [1]
+    assert indexes_of(history.latest(["FEE", "OTHER"]).values()) == [1]
+
+
+def test_search_for_a_label_finds_changes_under_a_former_name(renamed):
+    assert indexes_of(history.changes(text="postage")) == [1]
+
+
+def test_undoing_the_first_change_after_a_rename_restores_only_that_value(renamed, do):
+    do(put({"FEE": "3"}, ("OLD_FEE",)), put({"OTHER": "4"}))
+    assert history.undoing(3) == ({"FEE": "1"}, (), {"FEE": 3})
+
+
+def test_schedule_has_the_present_names(renamed, do):
+    do(put({"OLD_FEE": "3"}, apply_at=100))
+    assert [change.values for change in history.scheduled()] == [{"FEE": "3"}]
+
+
+def test_plans_of_a_renamed_setting_have_its_value_and_no_other(renamed, do):
+    do(put({"FEE": "3", "FE": "4"}, ("OLD_FEE",), apply_at=100))
+    assert [plan.values for plan in history.plans(names="FEE")] == [{"FEE": "3"}]
+
+
+def test_author_is_found_by_the_beginning_of_the_name_in_any_case(do):
+    do(put({"A": "1"}, note=note(user="Adam")), put({"A": "2"}, note=note(user="nadav")))
+    assert indexes_of(history.changes(user_prefix="ada")) == [1]
+
+
+def test_time_between_two_changes_separates_them(do):
+    do(put({"A": "1"}, note=note(0)), put({"A": "2"}, note=note(2)))
+    between = T0 + timedelta(minutes=1)
+    assert records.index_at(between) == 1
+    assert indexes_of(history.changes(since=between.timestamp())) == [2]
+
+
+def test_difference_leaves_out_what_has_not_changed(do):
+    do(put({"A": "1", "B": "1"}), put({"A": "2"}))
+    assert history.difference(1, 2) == {"A": ("1", "2")}
+
+
+def test_only_a_full_page_says_where_the_next_one_starts(do):
+    do(put({"A": "1"}), put({"B": "1"}), put({"C": "1"}))
+    assert paging.newest_page(limit=2).last_index == 2
+    assert paging.newest_page(limit=2, before_index=2).last_index is None
+
+
+def test_page_of_large_values_ends_with_the_change_that_fills_it(do, monkeypatch):
+    monkeypatch.setattr(paging, "PAGE_CHARACTERS", 100)
+    for name in "ABC":
+        do(put({name: "1" * 60}))
+    newest = paging.newest_page(limit=50)
+    oldest = paging.oldest_page()
+    assert (indexes_of(newest.changes), newest.last_index) == ([3, 2], 2)
+    assert (indexes_of(oldest.changes), oldest.last_index) == ([1, 2], 2)

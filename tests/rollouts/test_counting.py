@@ -260,3 +260,26 @@ def test_each_visitor_is_counted_with_a_chance_of_their_own(steps, chances):
                 (plan, draw.chance) for counted, *_ in counting.ended for draw in counted.draws
             }
     assert found == chances.items()
+
+
+def test_request_that_ends_beside_a_slow_one_is_counted(supervisor, clock):
+    def slow_view():
+        clock.now += 2
+        answer(HttpResponse, request_of(1))
+        supervisor.poll()
+        return HttpResponse()
+
+    answer(slow_view)
+    assert counted(supervisor) == (2, 0)
+
+
+def test_visitor_for_whom_the_share_is_not_meant_is_not_counted():
+    rollouts.start("CART", True, [("plan is pro and 50 %", "1h")])
+    visit("CART", range(5))
+    assert counted(Supervisor()) == (0, 0)
+
+
+def test_visitor_without_the_attribute_of_the_share_is_not_counted():
+    rollouts.start("CART", True, [("50 % of plan", "1h")])
+    visit("CART", range(5))
+    assert counted(Supervisor()) == (0, 0)

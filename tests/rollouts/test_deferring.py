@@ -62,6 +62,7 @@ def test_doubt_stops_a_step_that_could_defer(supervisor):
 def test_step_without_any_request_waits(supervisor):
     rollouts.start("CART", True, STEPS)
     supervisor.poll(HOUR)
+    assert rollouts.status("CART").rollout.step == 0
     assert rollouts.status("CART").obstacle.startswith("No request has been counted")
 
 

@@ -6,9 +6,10 @@ import json
 
 import pytest
 
+from raft_config import Conditional
 from raft_config.live.rollout import Rollout, Step
 from raft_config.live.visitors import Visitor
-from raft_config.rollouts.shares import chance_of, unwatched_steps
+from raft_config.rollouts.shares import chance_of, suggested_conditions, unwatched_steps
 from raft_config.schema.conditions.conditional import parse_condition
 
 
@@ -26,6 +27,7 @@ def unwatched(steps, before=(), **options):
         ([], ["10 %", "staff", "language is de and 100 %", "50 %"], [2, 3]),
         ([["60 %", 2]], ["10 %", "40 %"], [2]),
         ([["10 %", 2]], ["100 %"], [1]),
+        ([["60 % of tenant", 2]], ["40 %"], []),
     ],
 )
 def test_steps_without_two_groups_are_named(before, steps, numbers):
@@ -44,3 +46,18 @@ def test_earlier_share_changes_the_chance_only_of_those_for_whom_it_is_meant(lan
         parse_condition(condition) for condition in ("language is de and 50 %", "20 % of tenant")
     ]
     assert chance_of(Visitor(language=language), parse_condition("25 %"), earlier) == chance
+
+
+@pytest.mark.parametrize(
+    ("rules", "suggested"),
+    [
+        ({}, ["staff", "10 %", "50 %"]),
+        ({"staff": "new", "20 %": "new"}, ["50 %"]),
+        ({"80 %": "new"}, ["staff", "80 %"]),
+        ({"40 %": "other"}, ["staff", "6 %", "30 %"]),
+        ({"40 % of tenant": "other"}, ["staff", "10 %", "50 %"]),
+        ({"100 %": "other"}, []),
+    ],
+)
+def test_suggested_steps_fit_the_present_rules(rules, suggested):
+    assert suggested_conditions(Conditional("old", rules), "new") == suggested

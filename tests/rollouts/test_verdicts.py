@@ -10,8 +10,8 @@ import pytest
 from raft_config.live.rollout import Rollout, Step
 from raft_config.rollouts import guard, rates
 from raft_config.rollouts.batch import sum_by_step
-from raft_config.rollouts.counting import Counts, Draw
-from raft_config.storage.buckets import Tally
+from raft_config.rollouts.counting import FAILURE, Counts, Draw
+from raft_config.storage.buckets import Group, Tally
 
 from ..support.rollouts import group
 
@@ -175,3 +175,79 @@ def test_figures_show_all_that_was_measured_and_which_one_decides():
     assert [figure for figure in found if figure.decides] == [
         ("time", "Response time", "900 ms", "4.5 ms", True)
     ]
+
+
+@pytest.mark.parametrize(
+    ("with_new", "with_old", "outcome"),
+    [(0, 0, "waits"), (2, 0, "defers"), (0, 2, "defers"), (200, 200, "passes")],
+)
+def test_step_defers_only_with_some_requests_but_too_few(with_new, with_old, outcome):
+    tally = Tally(new=new(with_new), old=old(with_old))
+    assert guard.judge(tally, ROLLOUT, can_defer=True).outcome == outcome
+
+
+def test_counts_of_one_value_are_shown_while_the_other_has_none():
+    only_new = Tally(new=new(2))
+    only_old = Tally(old=old(2))
+    for tally, shown in ((only_new, ("0.0 %", "-")), (only_old, ("-", "0.0 %"))):
+        waiting = guard.judge(tally, ROLLOUT)
+        _visitors, failed, *_others = guard.figures(tally, waiting)
+        assert waiting.reason.startswith("Too few visitors")
+        assert (failed.new, failed.old) == shown
+
+
+def test_rare_failures_are_not_rounded_to_zero():
+    assert guard.FAILED.in_words(0.0004) == "0.04 %"
+
+
+def unanswered(failures):
+    """The same requests while they are still running."""
+    deadline = 60
+    rows = {str(bucket.number): (deadline, *bucket) for bucket in failures.buckets}
+    return Group(unanswered=rows)
+
+
+def test_unanswered_requests_stop_a_step_but_do_not_take_it_back():
+    hanging = verdict(new(200) + unanswered(new(50, failed=1)), old(200))
+    assert hanging.outcome == "doubts"
+    assert hanging.reason.endswith("That includes requests which have no answer yet.")
+
+
+def test_unanswered_requests_are_mentioned_only_if_they_are_in_the_failure_rate():
+    running = unanswered(old(1, failed=1))
+    assert "no answer yet" in verdict(new(100), old(100) + running).reason
+    assert "no answer yet" not in verdict(new(100), old(100)).reason
+    assert "no answer yet" not in verdict(new(2), old(2) + running).reason
+
+
+def health_checks(*, failures=0):
+    """A client without cookies gets each value 200 times. Its failures are with the new one."""
+    step = ("id", 0)
+    requests = []
+    for number in range(400):
+        draw = Draw(step, str(number), is_new=number < 200, chance=0.5, client="probe")
+        requests.append((draw, FAILURE if number < failures else Counts()))
+    return sum_by_step(requests)[step]
+
+
+def test_one_client_without_cookies_cannot_pass_a_step():
+    assert guard.judge(health_checks(), ROLLOUT).reason == (
+        "Too few visitors: 1 with the new value and 1 with the old one. Each value needs 5. "
+        "A client without cookies, such as a health check, counts once."
+    )
+
+
+def test_one_client_without_cookies_does_not_make_up_for_missing_requests():
+    tally = Tally(new=new(20), old=old(20)) + health_checks()
+    assert guard.judge(tally, ROLLOUT).reason.startswith("More requests are needed")
+
+
+def test_one_client_without_cookies_can_raise_a_doubt():
+    assert guard.judge(health_checks(failures=6), ROLLOUT).outcome == "doubts"
+
+
+def test_figures_of_a_take_back_are_those_in_its_reason():
+    tally = Tally(new=new(20), old=old(20)) + health_checks(failures=100)
+    harm = guard.judge(tally, ROLLOUT)
+    _visitors, failed, *_others = guard.figures(tally, harm)
+    assert harm.reason.endswith(f"that is {failed.new} against {failed.old}.")
