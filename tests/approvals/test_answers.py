@@ -37,6 +37,7 @@ def test_only_an_unanswered_request_expires(bob):
     declined = ask(PRICE=13)
     approvals.decline(declined, user=bob)
     with time_machine.travel(approvals.find_request(declined).deadline + 1):
+        assert approvals.find_request(unanswered).status == "expired"
         assert approvals.find_request(declined).status == "declined"
         with pytest.raises(StaleRequestError, match=f"Request {unanswered} has expired"):
             approvals.approve(unanswered, user=bob)

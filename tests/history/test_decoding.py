@@ -74,3 +74,11 @@ def test_default_is_a_copy(deploy):
     deploy(TAGS=Setting(["a"]))
     history.decode("TAGS", None).append("b")
     assert history.decode("TAGS", None) == ["a"]
+
+
+def test_value_of_a_rule_that_cannot_be_read_is_masked(deploy):
+    deploy(FEE=Setting(0))
+    stored = '{"if":[["a rule from the future!","high"]],"type":"int","value":10}'
+    decoded = history.decode("FEE", stored)
+    assert decoded.value == 10
+    assert [value for _condition, value in decoded.cases] == [MASK]

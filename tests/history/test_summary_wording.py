@@ -60,12 +60,14 @@ def test_long_text_shows_the_changed_words_in_their_context(new, sentence):
 
 
 def test_added_words_are_not_shortened_like_their_context():
-    addition = " ".join(f"word{number}" for number in range(40))
-    assert addition in text_change(TERMS, f"{TERMS} {addition}")
+    addition = " ".join(f"word{number}" for number in range(100))
+    assert addition in text_change(TERMS, f"{TERMS} {addition}", Style(width=1000))
 
 
 def test_short_texts_are_shown_in_full():
-    assert text_change("Open on Monday", "Open on Friday") == "Open on Monday → Open on Friday"
+    old = "The shop is open from nine until five on Monday"
+    new = "The shop is open from nine until five on Friday"
+    assert text_change(old, new) == f"{old} → {new}"
 
 
 def test_reset_of_a_long_text_says_that_it_is_the_default_again():
@@ -91,11 +93,11 @@ def test_common_beginning_is_cut_only_if_it_would_hide_the_difference(old, new, 
 
 
 def test_items_are_named_if_only_one_of_the_lists_is_long():
-    tags = [f"season{number}" for number in range(6)]
+    tags = [f"season{number}" for number in range(4)]
     short = TAGS.encode(tags)
-    long = TAGS.encode([*tags, "recommendations"])
-    assert summarize("TAGS", short, long) == "Added “recommendations”"
-    assert summarize("TAGS", long, short) == "Removed “recommendations”"
+    long = TAGS.encode([*tags, "recommendations", "bestsellers"])
+    assert summarize("TAGS", short, long) == "Added “recommendations”, “bestsellers”"
+    assert summarize("TAGS", long, short) == "Removed “recommendations”, “bestsellers”"
 
 
 def test_style_can_leave_defaults_unmarked():
@@ -124,6 +126,18 @@ def test_end_of_a_temporary_value_while_off_says_what_visitors_get():
     old = off_text(kept=usual, meanwhile=size(Conditional(1, {"staff": 9})))
     new = off_text(kept=usual, meanwhile=usual)
     assert summarize("SIZE", old, new) == "1 → 5; still switched off; visitors get 5"
+
+
+def test_resuming_does_not_claim_a_change_of_the_value_that_was_held():
+    held = size(Conditional(5, {"staff": 9}))
+    off = off_text(kept=held, meanwhile=with_rules({"staff": 9}))
+    assert summarize("SIZE", off, held) == "Resumed"
+
+
+def test_replacing_every_name_of_a_list_is_an_edit_of_its_rule():
+    old = with_rules({"user is one of 11, 12": 1})
+    new = with_rules({"user is one of 21, 22": 1})
+    assert "added 21, 22 and removed 11, 12" in summarize("SIZE", old, new)
 
 
 def test_new_salt_reassigns_nobody_if_there_are_no_shares():

@@ -332,3 +332,8 @@ def test_a_take_back_prints_its_own_index():
     rollouts.start("FEE", 3, [("50 %", "1d")])
 
     assert f"(index {config.meta.index + 1})" in run("rollout", "FEE", "--take-back").out
+
+
+def test_unknown_setting_has_no_timeline():
+    with pytest.raises(KeyError, match="FEES"):
+        history.timeline("FEES")

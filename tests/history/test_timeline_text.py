@@ -92,6 +92,7 @@ def test_value_from_the_environment_stays_despite_the_schedule(update_raft_confi
 def test_removed_setting_has_a_timeline_without_a_value():
     removed = unchanging(state_in("GONE", None))
     assert timeline_in_words(removed, FOR_EDITORS) == "GONE stays \N{EN DASH}."
+    assert FOR_EDITORS.quoted(state_in("GONE", None)) == "\N{EN DASH}"
     assert timeline_data(removed) == [{"start": None, "end": None, "value": None}]
 
 
@@ -134,3 +135,9 @@ def test_programs_get_the_rules_and_the_new_value_of_a_rollout():
             "rolls_out": 3,
         }
     ]
+
+
+def test_programs_get_no_rules_of_a_setting_that_has_become_secret():
+    for_staff = state("OPEN", Conditional(False, {"staff": True}))
+    hidden = unchanging(state_in("HIDDEN", for_staff.text))
+    assert timeline_data(hidden) == [{"start": None, "end": None, "value": MASK}]

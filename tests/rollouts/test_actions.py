@@ -6,12 +6,15 @@ from datetime import timedelta
 
 import pytest
 import time_machine
+from django.core.validators import MinValueValidator
 from django.utils import timezone
 
 from raft_config import Conditional, Setting, config, history, rollouts
 from raft_config.exceptions import ConflictError, InvalidCommandError
 from raft_config.node.node import get_node
 from raft_config.rollouts.dismissals import dismiss, is_dismissed
+from raft_config.state_machine import Command
+from raft_config.writing.sending import delivery
 
 HALF = [("50 %", "1h")]
 STEPS = [("staff", "1h"), ("10 %", "1h"), *HALF]
@@ -69,6 +72,27 @@ def test_start_is_refused_during_a_temporary_value():
         rollouts.start("LIMIT", 50, HALF)
 
 
+def test_start_is_refused_beside_a_rule_that_this_release_cannot_read():
+    stored = '{"if":[["a rule from the future!",20]],"type":"int","value":10}'
+    delivery.send(Command("newer", {"LIMIT": stored}))
+    with pytest.raises(InvalidCommandError, match="cannot read"):
+        rollouts.start("LIMIT", 50, HALF)
+
+
+def test_take_back_restores_a_value_that_is_no_longer_valid(update_raft_config):
+    index = config.set("LIMIT", 20)
+    rollouts.start("LIMIT", 50, HALF)
+    update_raft_config(SETTINGS={"LIMIT": Setting(30, validators=[MinValueValidator(30)])})
+    assert history.difference(index, rollouts.take_back("LIMIT")) == {}
+
+
+def test_take_back_restores_a_value_of_an_earlier_type(update_raft_config):
+    index = config.set("LIMIT", 20)
+    update_raft_config(SETTINGS={"LIMIT": Setting(default=False)})
+    rollouts.start("LIMIT", True, HALF)
+    assert history.difference(index, rollouts.take_back("LIMIT")) == {}
+
+
 def test_actions_are_refused_if_there_never_was_a_rollout():
     for action in ACTIONS:
         with pytest.raises(InvalidCommandError, match="No roll-out of LIMIT is under way"):
@@ -79,7 +103,9 @@ def test_request_id_repeats_its_own_action_and_is_refused_for_another():
     rollouts.start("LIMIT", 50, STEPS, request_id="start")
     assert_id_is_refused("start", rollouts.next_step, rollouts.pause, rollouts.take_back)
 
-    rollouts.next_step("LIMIT")
+    index = rollouts.next_step("LIMIT", request_id="next")
+    assert rollouts.next_step("LIMIT", request_id="next") == index
+
     index = rollouts.pause("LIMIT", request_id="pause")
     assert rollouts.pause("LIMIT", request_id="pause") == index
     assert_id_is_refused("pause", rollouts.next_step, rollouts.unpause, rollouts.take_back)

@@ -283,3 +283,33 @@ def test_visitor_without_the_attribute_of_the_share_is_not_counted():
     rollouts.start("CART", True, [("50 % of plan", "1h")])
     visit("CART", range(5))
     assert counted(Supervisor()) == (0, 0)
+
+
+def test_long_download_that_breaks_late_has_failed(supervisor, clock):
+    def parts():
+        clock.now += 60
+        yield b"first"
+        raise LookupError
+
+    def slow_view():
+        clock.now += 2
+        supervisor.poll()
+        return StreamingHttpResponse(parts())
+
+    with pytest.raises(LookupError):
+        answer(slow_view).getvalue()
+    assert counted(supervisor) == (1, 1)
+
+
+def test_process_stores_its_counts_although_no_check_is_due(supervisor):
+    rollout = rollouts.status("CART").rollout
+    visit("CART", range(5))
+    batch.batch.store([rollout], time.time())
+    assert counted(supervisor) == (5, 0)
+
+
+def test_requests_are_not_counted_without_a_guard():
+    rollouts.start("CART", True, HALF, guard=False)
+    counting.ended.clear()
+    visit("CART", range(5))
+    assert not counting.ended

@@ -124,3 +124,21 @@ def test_nothing_is_estimated_without_two_points_of_this_step_and_release():
         needs.chart_point(both(9), DAY),
     ]
     assert needs.estimate(both(9), ROLLOUT, 0.5, points) == ("", False)
+
+
+def test_enough_regular_visitors_need_only_more_requests():
+    found = estimate(both(50), both(50, requests=2))
+    assert found.sentence.startswith("It needs about ")
+    assert not found.is_futile
+
+
+def test_short_quiet_time_is_given_in_minutes():
+    points = [needs.chart_point(Tally(), at) for at in (0, 600)]
+    found = needs.estimate(Tally(), ROLLOUT, 0.5, points)
+    assert found.sentence == "No request has come in the last 10 minutes."
+
+
+def test_estimate_is_possible_while_one_value_has_no_visitor():
+    for tally in (Tally(new=group(range(2))), Tally(old=old(2))):
+        sentence = estimate(tally).sentence
+        assert sentence == "At the present rate, there will be enough visitors in about 5 days."

@@ -9,7 +9,12 @@ import pytest
 from raft_config import Conditional
 from raft_config.live.rollout import Rollout, Step
 from raft_config.live.visitors import Visitor
-from raft_config.rollouts.shares import chance_of, suggested_conditions, unwatched_steps
+from raft_config.rollouts.shares import (
+    chance_of,
+    suggested_conditions,
+    unwatched_steps,
+    watched_case,
+)
 from raft_config.schema.conditions.conditional import parse_condition
 
 
@@ -61,3 +66,11 @@ def test_earlier_share_changes_the_chance_only_of_those_for_whom_it_is_meant(lan
 )
 def test_suggested_steps_fit_the_present_rules(rules, suggested):
     assert suggested_conditions(Conditional("old", rules), "new") == suggested
+
+
+def test_share_of_another_value_is_not_watched():
+    assert watched_case([("10 %", "other"), ("staff", "new")]) is None
+
+
+def test_chance_is_certain_if_a_share_exceeds_what_is_left():
+    assert chance_of(Visitor(), parse_condition("50 %"), [parse_condition("60 %")]) == 1

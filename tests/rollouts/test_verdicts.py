@@ -196,6 +196,15 @@ def test_counts_of_one_value_are_shown_while_the_other_has_none():
         assert (failed.new, failed.old) == shown
 
 
+def test_one_stuck_tenant_beside_a_healthy_one_does_not_hold_the_step():
+    with_new = new([0], requests=100, failed=100) + new([1], requests=100)
+    assert verdict(with_new, old(2, requests=100)).outcome == "doubts"
+
+
+def test_visitors_with_different_chances_are_each_counted_once():
+    assert rates.visitors(new(2, chance=0.5) + new(1, chance=0.25)) == 3
+
+
 def test_rare_failures_are_not_rounded_to_zero():
     assert guard.FAILED.in_words(0.0004) == "0.04 %"
 
@@ -244,6 +253,13 @@ def test_one_client_without_cookies_does_not_make_up_for_missing_requests():
 
 def test_one_client_without_cookies_can_raise_a_doubt():
     assert guard.judge(health_checks(failures=6), ROLLOUT).outcome == "doubts"
+
+
+def test_figures_of_a_waiting_step_count_a_client_without_cookies_once():
+    tally = Tally(new=new(20), old=old(19) + old([19], failed=1)) + health_checks()
+    waiting = guard.judge(tally, ROLLOUT)
+    _visitors, failed, *_others = guard.figures(tally, waiting)
+    assert waiting.reason.endswith(f"{failed.old} with the old one.")
 
 
 def test_figures_of_a_take_back_are_those_in_its_reason():
