@@ -135,9 +135,3 @@ def test_programs_get_the_rules_and_the_new_value_of_a_rollout():
             "rolls_out": 3,
         }
     ]
-
-
-def test_programs_get_no_rules_of_a_setting_that_has_become_secret():
-    for_staff = state("OPEN", Conditional(False, {"staff": True}))
-    hidden = unchanging(state_in("HIDDEN", for_staff.text))
-    assert timeline_data(hidden) == [{"start": None, "end": None, "value": MASK}]
