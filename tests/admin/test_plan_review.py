@@ -41,6 +41,16 @@ def test_reviewed_flag_needs_a_reason_to_resume_but_not_to_switch_off(editor, up
     assert config.OPEN is False
 
 
+def test_switch_off_works_again_from_the_same_page_after_a_resume(editor):
+    form = editor.form(SWITCH_OFF)
+    editor.post(SWITCH_OFF, form)
+    config.resume("OPEN")
+
+    editor.post(SWITCH_OFF, form)
+
+    assert config.OPEN is False
+
+
 def test_restored_scheduled_change_shows_its_start_and_keeps_its_reason(editor):
     schedule_id = config.set("LIMIT", 20, apply_at=at(1), comment="More staff")
 
@@ -92,6 +102,21 @@ def test_undo_is_saved_after_an_unrelated_change_has_arrived(editor, on_catching
     editor.post(url, form)
 
     assert (config.LIMIT, config.LOOSE) == (10, 2)
+
+
+def test_repeated_undo_is_reported_as_saved_once_its_first_attempt_arrives(editor, on_catching_up):
+    url = undo_url(config.set("LIMIT", 20))
+    form = editor.form(url)
+
+    def apply_first_attempt():
+        on_catching_up(lambda: None)
+        editor.post(url, form)
+
+    on_catching_up(apply_first_attempt)
+    page = editor.post(url, form, follow=True)
+
+    assert [message.level_tag for message in page.context["messages"]] == ["success"]
+    assert config.LIMIT == 10
 
 
 def test_switch_off_does_not_wait_for_the_node_to_catch_up(editor, on_catching_up):

@@ -249,6 +249,15 @@ def test_environment_variable_hides_stored_states_that_have_no_effect(
     )
 
 
+def test_rollout_behind_a_variable_is_not_shown_as_running(update_raft_config, monkeypatch):
+    rollouts.start("LIMIT", 20, HALF)
+    monkeypatch.setenv("SHOP_LIMIT", "7")
+    update_raft_config(SETTINGS={"LIMIT": Setting(10, env="SHOP_LIMIT")})
+
+    summary = summary_of("LIMIT")
+    assert (summary.line, summary.is_plain, summary.action) == ("7 for everybody", True, None)
+
+
 def test_only_a_stored_value_behind_a_variable_is_called_overridden(
     update_raft_config, monkeypatch
 ):
