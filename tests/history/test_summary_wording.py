@@ -191,3 +191,9 @@ def test_rule_edit_does_not_interrupt_a_temporary_rollout():
 )
 def test_temporary_value_interrupts_a_rollout_unless_it_may_be_the_last_step(value, sentence):
     assert summarize("SIZE", RUNNING, size(value), is_temporary=True) == sentence
+
+
+def test_edited_list_is_recognized_by_its_names_in_a_rule_for_staff():
+    old = with_rules({"staff and user is ann, bob": 50, "staff and user is cyd, dan": 50})
+    new = with_rules({"staff and user is cyd, dan, eve": 50})
+    assert ": added “eve” (rule value: 50); removed " in summarize("SIZE", old, new)
