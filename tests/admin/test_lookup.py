@@ -20,6 +20,7 @@ from raft_config.rollouts.counting import Visit
 from raft_config.schema import MASK
 
 from ..support.rollouts import visit
+from ..support.single_node import let_a_second_pass
 from .conftest import LIMIT, LIST, markup_of, text_of
 from .test_queries import POLL
 
@@ -120,9 +121,10 @@ def test_500_flags_take_five_queries_and_one_for_the_groups(editor, update_raft_
     update_raft_config(SETTINGS={name: Setting(default=False) for name in names})
     config.update(dict.fromkeys(names, Conditional(False, {"group is Testers": True})))
     ask(editor)  # the process loads its values, once
+    let_a_second_pass()
     with CaptureQueriesContext(connection) as queries:
         assert [row.value for row in rows(editor).values()] == ["on"] * 500
-    statements = [query["sql"] for query in queries if not POLL.match(query["sql"])]
+    statements = [query["sql"] for query in queries if not POLL.search(query["sql"])]
     assert len([sql for sql in statements if "auth_group" in sql]) == 1
     assert len([sql for sql in statements if not sql.startswith("SET")]) <= 5 + 1
 
