@@ -21,6 +21,7 @@ from django.db.utils import load_backend
 from ..compat import connect_like_pool
 from ..storage.vendors import vendor_class
 from .forks import fork_gate
+from .sqlite_forks import guard, guard_this_thread
 
 POOLS: Final = ("dj_db_conn_pool", "django_db_geventpool", "django_postgrespool2")
 """The packages whose backends take connections from a pool. Django has no API to detect that."""
@@ -40,6 +41,7 @@ def own_connections(alias: str) -> Iterator[None]:
         for name, entry in connections.settings.items():
             if name == alias or has_pool(entry):
                 stack.enter_context(own_connection(name))
+        guard_this_thread()
         yield
 
 
@@ -121,6 +123,7 @@ def new_connection(alias: str) -> BaseDatabaseWrapper:
     if isinstance(pool, dict):
         connect_like_pool(connection, pool)
     _follow_settings(connection, current_settings)
+    guard(connection)
     _own.add(connection)
     return connection
 

@@ -44,6 +44,7 @@ from .poll_connection import inherited
 from .poller import Poller, WaitBudget, is_polling
 from .refresher_state import Answering, Attempt, Failing, Silent, State
 from .site_connection import NeedsPollerError, RunQuery, any_result, locks_out_poller, run_here
+from .sqlite_forks import after_fork_in_parent, before_fork
 from .worker import TURN_SECONDS, Worker
 
 POLL_SECONDS: Final = 1.0
@@ -367,7 +368,7 @@ def _stop_pollers() -> None:
 
 def _prepare_fork() -> None:
     _stop_pollers()
-    fork_gate.close()
+    before_fork()
 
 
 def _start_again() -> None:
@@ -376,5 +377,5 @@ def _start_again() -> None:
         refresher.start_again()
 
 
-on_fork(before=_prepare_fork, in_parent=fork_gate.open, in_child=_start_again)
+on_fork(before=_prepare_fork, in_parent=after_fork_in_parent, in_child=_start_again)
 atexit.register(_stop_pollers)

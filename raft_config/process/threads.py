@@ -11,6 +11,7 @@ from contextvars import Context, copy_context
 from typing import Final, Generic, TypeVar
 
 from .forks import fork_gate, is_about_to_fork
+from .sqlite_forks import guard_this_thread
 
 SLICE_SECONDS: Final = 0.05
 
@@ -26,6 +27,7 @@ def start_thread(name: str, target: Callable[..., object], *arguments: object) -
 
     def run() -> None:
         try:
+            guard_this_thread()
             target(*arguments)
         finally:
             if not has_green_threads():  # the OS thread outlives a green thread

@@ -5,16 +5,20 @@ import sqlite3
 import threading
 import time
 from contextlib import closing, contextmanager, suppress
+from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
+from django.contrib.auth.models import Group
 from django.db import OperationalError, connections, transaction
 from django.db.backends.sqlite3.base import DatabaseWrapper
 
-from raft_config.process import forks
+from raft_config.process import forks, sqlite_forks
 from raft_config.process.threads import start_thread
+from raft_config.storage.machines import callbacks
+from raft_config.storage.vendors import SQLite
 
-from ..support.peers import PATIENCE_SECONDS
+from ..support.peers import PATIENCE_SECONDS, eventually
 
 pytestmark = [
     pytest.mark.django_db,
@@ -150,3 +154,239 @@ def test_thread_that_is_stuck_delays_only_the_first_fork(path, gate, monkeypatch
     with thread_within(in_a_transaction, path):
         assert delays_a_fork(gate, monkeypatch)
         assert not delays_a_fork(gate, monkeypatch)
+
+
+# -- closing the connections
+
+
+@pytest.fixture
+def impatient(gate, monkeypatch):
+    """A fork that waits for nobody."""
+    monkeypatch.setattr(forks, "FORK_SECONDS", 0)
+    monkeypatch.setattr(forks, "GRACE_SECONDS", 0)
+
+
+def is_inherited(path):
+    """Do all that a fork does in the parent, and return whether the file was open in between."""
+    if not Path("/proc/self/fd").exists():
+        pytest.skip("only Linux lists the files of a process")
+    sqlite_forks.before_fork()
+    files = []
+    for link in Path("/proc/self/fd").iterdir():
+        with suppress(FileNotFoundError):
+            files.append(link.readlink())
+    sqlite_forks.after_fork_in_parent()
+    return path in files
+
+
+def count_items(connection):
+    with connection.cursor() as cursor:
+        return cursor.execute("SELECT COUNT(*) FROM item").fetchone()[0]
+
+
+def between_two_queries(connection):
+    assert count_items(connection) == 3
+    yield
+    assert count_items(connection) == 3
+
+
+def about_to_create_a_cursor(connection):
+    connection.ensure_connection()
+    yield
+    assert connection.create_cursor().execute("SELECT 7").fetchall() == [(7,)]
+
+
+def about_to_begin_a_transaction(connection):
+    assert connection.get_autocommit()
+    yield
+    with transaction.atomic(using=ALIAS):
+        connection.cursor().execute(INSERT)
+        transaction.set_rollback(True, using=ALIAS)
+    assert count_items(connection) == 3
+
+
+def about_to_split_a_bulk_query(connection):
+    connection.ensure_connection()
+    yield
+    assert connection.ops.bulk_batch_size(Group._meta.fields, [Group()]) > 1
+
+
+def after_closing_without_django(connection):
+    connection.ensure_connection()
+    connection.connection.close()
+    yield
+
+
+@pytest.mark.parametrize(
+    "activity",
+    [
+        between_two_queries,
+        about_to_create_a_cursor,
+        about_to_begin_a_transaction,
+        about_to_split_a_bulk_query,
+        after_a_commit,
+        after_an_error,
+        after_closing_within_a_transaction,
+        after_closing_without_django,
+    ],
+)
+def test_idle_connection_is_closed_and_its_thread_continues(path, impatient, caplog, activity):
+    with thread_within(activity, path):
+        assert not is_inherited(path)
+    assert "raft-test" not in caplog.text
+
+
+def test_idle_connection_is_closed_while_another_thread_is_stuck(path, impatient, gate):
+    with gate.passing(), thread_within(between_two_queries, path):
+        assert not is_inherited(path)
+
+
+def test_connection_of_the_site_stays_open(path, impatient):
+    with thread_within(between_two_queries, path, name="report"):
+        assert is_inherited(path)
+
+
+def test_database_in_memory_keeps_its_rows(path, impatient):
+    def with_rows(connection):
+        connection.cursor().executescript(f"CREATE TABLE item (id); {INSERT}")
+        yield from between_two_queries(connection)
+        connection.connection.close()
+
+    with thread_within(with_rows, ":memory:"):
+        assert not is_inherited(path)
+
+
+def reading_from_what_execute_returns(connection):
+    rows = connection.cursor().execute("SELECT id FROM item")
+    yield
+    assert rows.fetchall() == [(1,), (2,), (3,)]
+
+
+def in_a_transaction_of_plain_sql(connection):
+    connection.cursor().execute("BEGIN")
+    yield
+    connection.cursor().execute("COMMIT")
+
+
+def with_autocommit_off(connection):
+    connection.set_autocommit(False)
+    yield
+    assert not connection.get_autocommit()
+
+
+@pytest.mark.parametrize(
+    "activity",
+    [
+        in_a_transaction,
+        reading_rows,
+        reading_from_what_execute_returns,
+        in_a_transaction_of_plain_sql,
+        with_autocommit_off,
+    ],
+)
+def test_connection_in_use_stays_open_and_each_fork_is_logged(path, impatient, caplog, activity):
+    with thread_within(activity, path):
+        assert is_inherited(path)
+        assert is_inherited(path)
+    assert caplog.text.count("'shop' in the thread raft-test") == 2
+    assert "lose the rows" in caplog.text
+
+
+@pytest.mark.parametrize("level", ["OFF", "FULL"])
+def test_fork_before_begin_takes_neither_the_flush_nor_the_lock(path, impatient, level):
+    """A new connection would have the site's modes again."""
+    found = []
+
+    def writing(connection):
+        connection.settings_dict["OPTIONS"] = {
+            "init_command": f"PRAGMA journal_mode=WAL; PRAGMA synchronous={level}"
+        }
+
+        def after_a_fork(method):
+            def call():
+                is_inherited(path)
+                return method()
+
+            return call
+
+        connection.cursor = after_a_fork(connection.cursor)
+        connection.get_autocommit = after_a_fork(connection.get_autocommit)
+        vendor = SQLite(connection)
+        with vendor.transaction(durable=True, flush=True):
+            found.extend(vendor.select("PRAGMA synchronous"))
+            yield
+
+    with thread_within(writing, path), closing(sqlite3.connect(path, timeout=0)) as other:
+        assert found == [(2,)]
+        with pytest.raises(sqlite3.OperationalError, match="locked"):
+            other.execute("BEGIN IMMEDIATE")
+
+
+def in_a_thread(work):
+    start_thread("raft-test", work).join()
+
+
+def as_callback_of_a_state_machine(work):
+    thread = threading.Thread(target=callbacks._run, args=[work], name=callbacks.THREAD)
+    thread.start()
+    thread.join()
+
+
+@pytest.mark.parametrize("run", [in_a_thread, as_callback_of_a_state_machine])
+def test_fork_waits_for_the_first_connect_of_a_thread(gate, monkeypatch, run):
+    delays = []
+
+    def connect():
+        connection = connections["default"]
+        log_in = connection.get_new_connection
+
+        def log_in_during_a_fork(parameters):
+            delays.append(delays_a_fork(gate, monkeypatch))
+            return log_in(parameters)
+
+        connection.get_new_connection = log_in_during_a_fork
+        connection.ensure_connection()
+        connection.close()
+
+    run(connect)
+    assert delays == [True]
+
+
+def test_thread_lets_a_waiting_fork_go_first_but_finishes_what_it_has_begun(gate, monkeypatch):
+    monkeypatch.setattr(forks, "FORK_SECONDS", PATIENCE_SECONDS)
+    monkeypatch.setattr(forks, "YIELD_SECONDS", 2 * PATIENCE_SECONDS)
+    steps = []
+
+    def fork():
+        gate.close()
+        steps.append("fork")
+        gate.open()
+
+    forking = threading.Thread(target=fork)
+    with gate.passing():
+        forking.start()
+        eventually(lambda: gate._waiting_forks)
+        with gate.passing():
+            steps.append("query within the transaction")
+    with gate.passing():
+        steps.append("next query")
+    forking.join()
+    assert steps == ["query within the transaction", "fork", "next query"]
+
+
+def test_fork_gives_up_a_stuck_thread_but_waits_for_a_query_that_began_later(gate, monkeypatch):
+    pauses = []
+    tickets = []
+
+    def pause(seconds):
+        pauses.append(seconds)
+        if len(pauses) == 1:
+            tickets.append(gate.enter("query"))
+        elif len(pauses) > forks.FORK_SECONDS:
+            gate.leave(tickets[0])
+
+    monkeypatch.setattr(forks, "time", SimpleNamespace(monotonic=lambda: len(pauses), sleep=pause))
+    with gate.passing("stuck"):
+        gate.close()
+        assert (gate.is_in_use("stuck"), gate.is_in_use("query")) == (True, False)
+        gate.open()

@@ -17,9 +17,13 @@ from typing import Final
 
 from django.db import connections
 
+from ..._hooks import hook
+
 logger = logging.getLogger("raft_config.storage")
 
 THREAD: Final = "raft-on-commit"
+
+_guard_this_thread: Final = hook("guard_this_thread")
 
 
 class _Queue:
@@ -40,6 +44,7 @@ def _queue_for_process(_pid: int) -> _Queue:
 
 def _run(callback: Callable[[], object]) -> None:
     try:
+        _guard_this_thread()
         callback()
     except Exception:
         logger.exception("An on_commit callback of a state machine failed. The command is applied.")

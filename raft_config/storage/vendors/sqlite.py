@@ -109,6 +109,12 @@ class SQLite(Vendor):
             yield
 
     @contextmanager
+    def _temporarily(self, change: str, restore: str) -> Iterator[None]:
+        """The open cursor keeps a fork from closing the connection, which would undo the change."""
+        with self.connection.cursor(), super()._temporarily(change, restore):
+            yield
+
+    @contextmanager
     def frozen(self) -> Iterator[None]:
         """Without WAL, writers cannot commit until it ends."""
         with locking_at_begin(self.connection, "DEFERRED"), atomic(using=self.connection.alias):

@@ -1,0 +1,195 @@
+"""Keeps a forked child from inheriting an open SQLite connection of the app.
+
+SQLite keeps track of its locks in the memory of the process. A child inherits that record, but not
+the locks, nor the thread that would release them. After a fork during a query or a transaction, it
+finds the database locked for ever. With WAL, even an idle connection holds a lock, which the child
+then believes it has. Another process removes the WAL while the child still commits rows to it.
+
+A project can close its own connections before it forks, but not those of our threads. So a fork
+waits while one of them is in use, and then closes it. Its thread reconnects for its next query.
+Guarding the connection covers all that a thread runs, even the project's receivers.
+
+Code that changes a connection's state for a while, as with a PRAGMA, must keep a cursor open.
+"""
+
+from __future__ import annotations
+
+import logging
+import threading
+import weakref
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from functools import cache
+from typing import Any, Final
+
+from django.core.exceptions import ImproperlyConfigured
+from django.db import connections
+from django.db.backends.base.base import BaseDatabaseWrapper
+from django.db.backends.signals import connection_created
+from django.db.utils import load_backend
+
+from . import forks
+
+logger = logging.getLogger("raft_config")
+
+THREAD_PREFIX: Final = "raft-"
+"""The name of every thread that the app starts begins with this."""
+
+_guards: Final[weakref.WeakValueDictionary[int, ConnectionGuard]] = weakref.WeakValueDictionary()
+"""By the id of the connection, which keeps its guard alive."""
+
+
+class ConnectionGuard:
+    """Holds a ticket of the fork gate during each use of a connection.
+
+    Only `close_if_idle` is called by another thread than the connection's own.
+    """
+
+    def __init__(self, connection: Any) -> None:
+        self._connection = connection
+        self._thread_name = threading.current_thread().name
+        self._resource = object()
+        """Stands for the connection in tickets, which must not keep it alive."""
+        self._transaction_ticket: forks.Ticket | None = None
+        self._create_cursor = connection.create_cursor
+        self._bulk_batch_size = connection.ops.bulk_batch_size
+
+        connection.create_cursor = self._create_guarded_cursor
+        connection.ops.bulk_batch_size = self._guarded_batch_size
+        # `atomic` calls `set_autocommit` at both ends.
+        for name in ("connect", "set_autocommit", "commit", "rollback", "close"):
+            setattr(connection, name, self._guarded(getattr(connection, name)))
+
+    def __str__(self) -> str:
+        return f"{self._connection.alias!r} in the thread {self._thread_name}"
+
+    def close_if_idle(self) -> bool:
+        """Return False if a child would inherit the connection. The gate must be closed."""
+        if self._connection.is_in_memory_db():  # it has no locks, and closing would delete it
+            return True
+        if forks.fork_gate.is_in_use(self._resource):
+            return False
+        if not self._is_open():
+            return True
+        driver_connection = self._connection.connection
+        with suppress(self._connection.Database.ProgrammingError):  # closed without Django
+            # A transaction has no ticket if it was begun by plain SQL, or before the guard.
+            if driver_connection.in_transaction or not self._connection.autocommit:
+                return False
+            driver_connection.close()  # Django's `close` refuses other threads
+        self._connection.connection = None
+        return True
+
+    def _is_open(self) -> bool:
+        connection = self._connection
+        return connection.connection is not None and not connection.closed_in_transaction
+
+    def _create_guarded_cursor(self, name: str | None = None) -> GuardedCursor:
+        with forks.fork_gate.passing(self._resource):
+            self._connection.ensure_connection()  # a fork may have closed it just now
+            cursor = self._create_cursor(name)
+            return GuardedCursor(cursor, forks.fork_gate.enter(self._resource))
+
+    def _guarded_batch_size(self, *arguments: Any, **options: Any) -> Any:
+        """Since Django 6.0, this uses the driver's connection without a cursor."""
+        with self._connection.cursor():
+            return self._bulk_batch_size(*arguments, **options)
+
+    def _guarded(self, method: Callable[..., None]) -> Callable[..., None]:
+        """Wrap a method that may begin or end a transaction."""
+
+        def call(*arguments: Any, **options: Any) -> None:
+            with forks.fork_gate.passing(self._resource):
+                try:
+                    method(*arguments, **options)
+                finally:
+                    self._follow_transaction()
+
+        return call
+
+    def _follow_transaction(self) -> None:
+        if self._transaction_ticket is not None:
+            forks.fork_gate.leave(self._transaction_ticket)
+        if self._is_open() and not self._connection.autocommit:
+            self._transaction_ticket = forks.fork_gate.enter(self._resource)
+
+
+class GuardedCursor:
+    """A cursor of the database driver that holds a ticket until it is closed or dropped."""
+
+    def __init__(self, cursor: Any, ticket: forks.Ticket) -> None:
+        self._cursor = cursor
+        # Django never closes the cursor with which it begins a transaction. Follow the driver's
+        # cursor, because `execute` returns it, and so it can outlive this object.
+        self._leave_gate = weakref.finalize(cursor, forks.fork_gate.leave, ticket)
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._cursor, name)
+
+    def __iter__(self) -> Iterator[Any]:
+        return iter(self._cursor)
+
+    def close(self) -> None:
+        try:
+            self._cursor.close()
+        finally:
+            self._leave_gate()
+
+
+def guard(connection: BaseDatabaseWrapper) -> None:
+    """Guard a connection of the app, if it is to SQLite."""
+    if connection.vendor == "sqlite" and id(connection) not in _guards:
+        _guards[id(connection)] = ConnectionGuard(connection)
+
+
+def guard_this_thread() -> None:
+    """Guard the connections of a thread of ours in advance, because connecting takes a lock too."""
+    for alias, entry in list(connections.settings.items()):
+        if _is_sqlite(entry["ENGINE"]):
+            guard(connections[alias])
+
+
+@cache
+def _is_sqlite(engine: str) -> bool:
+    try:
+        return bool(load_backend(engine).DatabaseWrapper.vendor == "sqlite")
+    except ImproperlyConfigured:  # a database whose driver this process does not need
+        return False
+
+
+def _guard_if_ours(connection: BaseDatabaseWrapper, **_: Any) -> None:
+    """Guard a connection that was not known in advance, such as one that a receiver has added."""
+    if threading.current_thread().name.startswith(THREAD_PREFIX):
+        guard(connection)
+
+
+connection_created.connect(_guard_if_ours)
+
+
+# -- the thread that forks
+
+_left_open: Final[list[str]] = []
+"""The connections that the current fork could not close. Used only while the gate is closed."""
+
+
+def before_fork() -> None:
+    """Close the gate, and then each connection that is not in use."""
+    forks.fork_gate.close()
+    _left_open.clear()
+    for reference in _guards.valuerefs():  # a copy, because other threads may add guards
+        connection_guard = reference()
+        if connection_guard is not None and not connection_guard.close_if_idle():
+            _left_open.append(str(connection_guard))
+
+
+def after_fork_in_parent() -> None:
+    """Open the gate before logging: a thread that waits at it may hold a log handler's lock."""
+    left_open = ", ".join(_left_open)
+    forks.fork_gate.open()
+    if left_open:
+        logger.warning(
+            "This process has forked while a connection to SQLite was in use: %s. The child may "
+            "find that database locked, or lose the rows that it saves there, so restart it. Keep "
+            "the queries and transactions of receivers short, or use the start method spawn.",
+            left_open,
+        )
