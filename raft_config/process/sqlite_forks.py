@@ -50,7 +50,7 @@ class ConnectionGuard:
         self._thread_name = threading.current_thread().name
         self._resource = object()
         """Stands for the connection in tickets, which must not keep it alive."""
-        self._transaction_ticket: forks.Ticket | None = None
+        self._transaction_ticket: forks.GateTicket | None = None
         self._create_cursor = connection.create_cursor
         self._bulk_batch_size = connection.ops.bulk_batch_size
 
@@ -117,7 +117,7 @@ class ConnectionGuard:
 class GuardedCursor:
     """A cursor of the database driver that holds a ticket until it is closed or dropped."""
 
-    def __init__(self, cursor: Any, ticket: forks.Ticket) -> None:
+    def __init__(self, cursor: Any, ticket: forks.GateTicket) -> None:
         self._cursor = cursor
         # Django never closes the cursor with which it begins a transaction. Follow the driver's
         # cursor, because `execute` returns it, and so it can outlive this object.
