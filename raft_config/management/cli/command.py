@@ -19,6 +19,7 @@ from django.utils.translation import gettext as _
 
 from ...approvals.requests import consequences_of
 from ...checks.database_online import check_tables_are_our_own
+from ...checks.tenants import public_schema
 from ...cluster.report import findings
 from ...conf import did_you_mean, get_config
 from ...conf.translation import localized_message
@@ -211,7 +212,7 @@ def require_own_tables() -> None:
     """
     config = get_config()
     table = Node._meta.db_table  # noqa: SLF001 -- Django's API
-    with suppress(DatabaseFailure):
+    with suppress(DatabaseFailure), public_schema(config.database):
         if table not in connections[config.database].introspection.table_names():
             raise unusable_database(OperationalError(f"no such table: {table}"))
         for message in check_tables_are_our_own(config):
