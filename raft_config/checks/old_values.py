@@ -12,6 +12,7 @@ from __future__ import annotations
 import json
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
+from pathlib import PurePath
 from typing import Any, Final, TypeVar
 
 from django.db import DEFAULT_DB_ALIAS
@@ -23,8 +24,10 @@ from ..conf.isolation import may_open_other_databases
 from ..models import Change, StoredValue
 from ..process.queries import query_in_thread
 from ..schema import Setting, declared, resolve
+from ..schema.declarations import equals_default
 from ..state_machine import BOOKMARKS, HISTORY_ENTRIES, Origin
 from .old_tables import constance_table, table_names, waffle_answers
+from .tenants import public_schema
 
 Content = TypeVar("Content")
 
@@ -63,7 +66,7 @@ def _try_to_read(read: Callable[[], Content]) -> Content | None:
 
 def missing_values(values: Mapping[str, Any]) -> list[str]:
     """The settings that nobody has changed here, and that have another value in constance."""
-    return [name for name in _at_default(values) if not _is_default(declared()[name], values[name])]
+    return [name for name in _at_default(values) if not is_default(declared()[name], values[name])]
 
 
 def imported_names() -> set[str]:
@@ -94,15 +97,22 @@ def _at_default(names: Iterable[str]) -> list[str]:
     return [name for name in unchanged if not declared()[name].is_from_environment]
 
 
-def _is_default(setting: Setting, value: Any) -> bool:
-    if value is None or value == setting.default:
+def is_default(setting: Setting, old_value: Any) -> bool:
+    return is_same_value(setting, old_value, setting.default)
+
+
+def is_same_value(setting: Setting, old_value: Any, value: Any) -> bool:
+    """Whether a value from constance's table stands for this value of ours."""
+    if old_value == value:
         return True
-    if setting.kind.stored == "file":
-        return not value  # constance stores "" or False for "no file"
+    if old_value is None:
+        return bool(value == setting.default)
+    if setting.kind.stored == "file":  # constance stores a path, and "" or False for "no file"
+        return PurePath(str(old_value or "")).name == (value.name if value else "")
     try:
-        return bool(setting.clean(value) == setting.default)
+        return bool(setting.clean(old_value) == value)
     except Exception:  # noqa: BLE001 - before `migrate`, a project's validator may raise anything
-        return False
+        return bool(value == setting.default) and equals_default(setting, old_value)
 
 
 def _settings_in(rows: QuerySet[Any]) -> set[str]:
@@ -113,4 +123,6 @@ def _settings_in(rows: QuerySet[Any]) -> set[str]:
 def _rows(model: type[Model]) -> QuerySet[Any]:
     alias = get_config().database
     rows: QuerySet[Any] = QuerySet(model, using=alias).order_by()
-    return rows if model._meta.db_table in table_names(alias) else rows.none()  # noqa: SLF001 - Django's API
+    with public_schema(alias):
+        tables = table_names(alias)
+    return rows if model._meta.db_table in tables else rows.none()  # noqa: SLF001 - Django's API

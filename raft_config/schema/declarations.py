@@ -221,12 +221,26 @@ def _with_clean_default(setting: Setting, *, is_checked: bool) -> Setting:
         cleaned = setting.clean_offline(setting.default)
     except ValidationError as error:
         if not is_checked:  # constance validates only new values
-            default = setting.default
-            if is_factory(setting.type):  # its field may coerce the type, such as 5 to "5"
-                default = cleaned_if_valid(setting.type, default)
             with suppress(SchemaError):
-                return replace(setting, default=setting.decode(setting.encode(default)))
+                return replace(setting, default=_without_validation(setting, setting.default))
         problem = " ".join(error.messages).rstrip(".")
         raise SchemaError(f"has a default that is not valid: {problem}") from error
     is_translated = kind.stored == "json" and has_translation(setting.default)
     return setting if is_translated else replace(setting, default=cleaned)
+
+
+def _without_validation(setting: Setting, value: object) -> object:
+    """Give a value the setting's type, even if it is not valid. Raises SchemaError."""
+    if is_factory(setting.type):  # its field may coerce the type, such as 5 to "5"
+        value = cleaned_if_valid(setting.type, value)
+    return setting.decode(setting.encode(value))
+
+
+def equals_default(setting: Setting, value: object) -> bool:
+    """Whether a value stands for the default, which constance stores even if it is not valid."""
+    if value == setting.default:
+        return True
+    try:
+        return bool(_without_validation(setting, value) == setting.default)
+    except Exception:  # noqa: BLE001 - a project's field may raise anything for an invalid value
+        return False

@@ -8,6 +8,7 @@ import pytest
 from constance import LazyConfig
 from constance import settings as constance
 from constance.backends.memory import MemoryBackend
+from django.urls import reverse
 
 from raft_config import Conditional, Setting, config
 from raft_config.management.cli.copied_values import declarations_to_paste
@@ -63,7 +64,11 @@ def test_dry_run_lists_the_code_that_needs_constance(monkeypatch, tmp_path, name
 
     notes = run("--dry-run", "--json", command="import_constance").json["notes"]
 
-    assert [note.partition(": ")[0] for note in notes] == ["report.py:2", "migrations/0001.py:1"]
+    assert [note.partition(": ")[0] for note in notes] == [
+        "report.py:1",
+        "report.py:2",
+        "migrations/0001.py:1",
+    ]
 
 
 @pytest.fixture
@@ -128,6 +133,44 @@ def test_dry_run_lists_the_uses_of_the_form_and_the_admin_of_constance():
         "starred.py:2": "form",
         "starred.py:3": "admin",
     }
+
+
+@pytest.mark.usefixtures("constance_site")
+@pytest.mark.parametrize(
+    ("line", "words"),
+    [
+        ("live.MAX_ITEMS = 5", "this assignment"),
+        ("constance.config.MAX_ITEMS += 1", "this assignment"),
+        ("setattr(live, name, value)", "this assignment"),
+        ("live.aset(name, value)", "this assignment"),
+        ("receiver(config_updated)", "config_changed"),
+        ("constance.signals.config_updated.connect(rebuild)", "config_changed"),
+        ("from constance.models import Constance", "imports constance's models"),
+        ("from constance.backends.database import models", "imports constance's models"),
+        ("import constance.models", "imports constance's models"),
+        ("constance.backends.database.models.Constance.objects", "uses a model"),
+        ("reverse('admin:constance_config_changelist')", "an admin page"),
+        ("redirect('/manage/constance/config/')", "an admin page"),
+    ],
+)
+def test_dry_run_lists_what_another_import_does_not_repair(line, words):
+    code = [
+        "import constance; from constance import config as live; from .constance import models",
+        "from constance.signals import config_updated; from raft_config import config",
+        "config.MAX_ITEMS = order.limit = live.MAX_ITEMS; setattr(order, 'constance', live)",
+        line,
+    ]
+    notes = notes_on({"views.py": code})
+    assert list(notes) == ["views.py:4"]
+    assert words in notes["views.py:4"]
+
+
+@pytest.mark.usefixtures("constance_site")
+def test_dry_run_lists_the_links_in_templates_and_names_a_page_that_exists():
+    page = ["{# /admin/constance/ #}", "{% url 'admin:constance_config_changelist' %}"]
+    notes = notes_on({"page.html": page})
+    assert list(notes) == ["page.html:2"]
+    assert reverse(notes["page.html:2"].split()[-1].rstrip(".")).endswith("/storedvalue/")
 
 
 @pytest.mark.usefixtures("constance_site")

@@ -218,7 +218,9 @@ def test_partial_import_lets_migrate_pass_and_a_dry_run_does_not(old_table):
     old_table.fill(OPEN=False, MAX_ITEMS=101)
     assert (by_hand("--partial", "--dry-run").code, imported_names()) == (0, set())
     assert by_hand("--partial").code == 0
-    assert (end_of_migrate(), config.OPEN, config.MAX_ITEMS) == ([], False, 20)
+    (note,) = end_of_migrate()
+    assert "not copied: MAX_ITEMS. " in note
+    assert (config.OPEN, config.MAX_ITEMS) == (False, 20)
     assert old_values.left_in_constance() == ["MAX_ITEMS"]
 
 

@@ -69,6 +69,15 @@ copied_values.write = write_when_both_have_planned
 call_command("migrate")
 """
 
+CHECK_IN_A_TRANSACTION = """
+from django.contrib.auth.models import User
+from django.core.management import call_command
+from django.db import transaction
+with transaction.atomic():
+    call_command("check", "--database", "default")
+    print(User.objects.count(), "users")
+"""
+
 
 class Installation(Project):
     def __init__(self, folder, database):
@@ -158,6 +167,7 @@ def test_table_that_we_may_not_read_is_quiet_in_checks_but_fails_the_import(inst
     site.upgrade(f"DATABASES['default']['USER'] = {role!r}")
     assert "constance cannot be read: permission denied" in site.manage("migrate", code=1)
     assert "no issues" in site.manage("check", "--database", "default")
+    assert site.shell(CHECK_IN_A_TRANSACTION).endswith("0 users")
 
 
 @needs_etcd

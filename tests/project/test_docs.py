@@ -84,6 +84,8 @@ RUN_BY_THEIR_OWN_TEST = {
 NOT_RUN = {
     "$ .venv/bin/python -m demo_site manage a raft_config rollout": "e2e/test_tour.py types it",
     "pip install path/to": "tests/installed installs what it has built, tests/e2e starts the demo",
+    "SELECT name, text FROM florist": "e2e/test_tenants.py gives it to PostgreSQL",
+    "$ docker compose exec -T": "tests/containers gives it to Docker",
     "# haproxy.cfg": "hosts/test_load_balancer.py gives it to HAProxy",
     " editor            node b": "a drawing",
     '{"status": "no values"': "an answer; cluster/test_behind.py gets such answers",
@@ -160,6 +162,7 @@ def test_page_about_the_project_runs_from_top_to_bottom(
     monkeypatch.setenv("RAFT_KEY", "for the tests only, and long enough for that")
     declared = {"SITE_NAME": Setting("My shop"), "MAX_ITEMS": Setting(20)}
     names: dict[str, Any] = {"__name__": "page", "RAFT_CONFIG": {"SETTINGS": declared}}
+    names["SECRET_KEY"] = "for the tests only"
     version_file = {"VERSION_FILE": str(tmp_path / "version")}
     if "<!-- given: a flag with rules -->" in (ROOT / page).read_text():
         declared["NEW_CHECKOUT"] = Setting(False)

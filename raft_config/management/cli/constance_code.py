@@ -1,0 +1,107 @@
+"""Finds the uses of constance that need more than another import. Each is a (line, note)."""
+
+from __future__ import annotations
+
+import ast
+import re
+from collections.abc import Iterator
+from typing import Final
+
+from django.utils.translation import gettext as _
+
+from ...checks.project_files import SourceFile
+
+_CONSTANCE_CONFIG: Final = re.compile(r"(constance\.(\w+\.)?)?config")
+_CONSTANCE_FORM: Final = re.compile(r"(constance\.\w+\.)?ConstanceForm")
+_CONSTANCE_ADMIN: Final = re.compile(
+    r"(constance\.admin\.)?ConstanceAdmin|constance\.admin\.Config"
+)
+_CONSTANCE_SIGNAL: Final = re.compile(r"(constance\.signals\.)?config_updated")
+"""These match dotted paths. A name without its module may come from `import *`."""
+
+_CONSTANCE_MODELS: Final = re.compile(r"constance\.(backends\.database\.)?models\b")
+
+
+def uses_that_differ(file: SourceFile) -> Iterator[tuple[int, str]]:
+    yield from _assignments(file)
+    yield from _receivers(file)
+    yield from _imports_of_models(file)
+    yield from _uses_of_dir(file)
+    yield from _uses_of_constance_admin(file)
+
+
+def _assignments(file: SourceFile) -> Iterator[tuple[int, str]]:
+    text = _(
+        "in raft_config, this assignment fails for an invalid value, and inside a transaction, as "
+        "with ATOMIC_REQUESTS. It enters the history even if the value stays the same."
+    )
+    for node in file.nodes:
+        match node:
+            case (
+                ast.Attribute(value=owner, ctx=ast.Store())
+                | ast.Attribute(value=owner, attr="aset" | "__setattr__")
+                | ast.Call(func=ast.Name(id="setattr"), args=[owner, *_])
+            ) if _CONSTANCE_CONFIG.fullmatch(file.dotted_path(owner)):
+                yield node.lineno, text
+
+
+def _receivers(file: SourceFile) -> Iterator[tuple[int, str]]:
+    text = _(
+        "raft_config does not send config_updated. Use raft_config.signals.config_changed, which "
+        "passes name instead of key, and is sent in every process."
+    )
+    for node in file.nodes:
+        if isinstance(node, ast.expr) and _CONSTANCE_SIGNAL.fullmatch(file.dotted_path(node)):
+            yield node.lineno, text
+
+
+def _imports_of_models(file: SourceFile) -> Iterator[tuple[int, str]]:
+    text = _("this imports constance's models, which fails once you have removed that app.")
+    for node in file.nodes:
+        if isinstance(node, ast.Import):
+            paths = [alias.name for alias in node.names]
+        elif isinstance(node, ast.ImportFrom) and not node.level:
+            paths = [f"{node.module}.{alias.name}" for alias in node.names]
+        else:
+            continue
+        if any(map(_CONSTANCE_MODELS.match, paths)):
+            yield node.lineno, text
+
+
+def _uses_of_dir(file: SourceFile) -> Iterator[tuple[int, str]]:
+    """Constance's `config` lists only its settings as attributes. Ours also lists its methods."""
+    text = _("in raft_config, dir(config) has methods too. Write list(config), or config.all().")
+    for node in file.nodes:
+        if not isinstance(node, ast.Call):
+            continue
+        if _CONSTANCE_CONFIG.fullmatch(_object_listed_by(file, node)):
+            yield node.lineno, text
+
+
+def _object_listed_by(file: SourceFile, call: ast.Call) -> str:
+    """The dotted path of the object whose attributes the call lists; "" for any other call."""
+    function = file.dotted_path(call.func)
+    if function.endswith(".__dir__"):
+        return function.removesuffix(".__dir__")
+    if function in {"dir", "inspect.getmembers"} and call.args:
+        return file.dotted_path(call.args[0])
+    return ""
+
+
+def _uses_of_constance_admin(file: SourceFile) -> Iterator[tuple[int, str]]:
+    form_text = _(
+        "this uses constance's form, which raft_config does not call. Move its checks to "
+        'validators or RAFT_CONFIG["CLEAN"].'
+    )
+    admin_text = _(
+        "this uses constance's admin. raft_config has its own pages, where your changes "
+        "do not apply."
+    )
+    for node in file.nodes:
+        if not isinstance(node, ast.expr):
+            continue
+        path = file.dotted_path(node)
+        if _CONSTANCE_FORM.fullmatch(path):
+            yield node.lineno, form_text
+        elif _CONSTANCE_ADMIN.fullmatch(path):
+            yield node.lineno, admin_text
