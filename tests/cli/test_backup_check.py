@@ -109,3 +109,13 @@ def test_system_checks_run_only_before_a_backup_is_made():
         system_checks.assert_not_called()
         call_command("raft_backup", "another", skip_checks=False, stdout=io.StringIO())
         system_checks.assert_called_once()
+
+
+def test_settings_that_are_not_declared_here_are_named(update_raft_config):
+    update_raft_config(
+        SETTINGS={"CAP": Setting(1, renamed_from="LIMIT"), "TOKEN": SETTINGS["TOKEN"]}
+    )
+    ended = check()
+    assert ended.code == 0
+    assert ended.lines[-1].endswith("would not read them after a restore: NEXT_TOKEN, TERMS")
+    assert check("--json").json["undeclared"] == ["NEXT_TOKEN", "TERMS"]

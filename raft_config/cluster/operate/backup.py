@@ -126,8 +126,8 @@ def encode_backup(backup: Backup) -> Iterator[bytes]:
 
 def decode_backup(file: BinaryIO) -> Backup:
     """Check a backup, and copy it to a temporary file. Raises InvalidBackupError, OSError."""
-    first_line = file.readline(PIECE_BYTES)
-    is_backup = first_line.startswith(b'{"' + _KEY.encode())
+    first_line = _read_header(file)
+    is_backup = bool(first_line)
     data = Spool(_read_line(file) if is_backup else ())
     last_line = file.read(PIECE_BYTES)
     if not (is_backup and last_line.endswith(b"\n") and last_line.count(b"\n") == 1):
@@ -151,6 +151,20 @@ def decode_backup(file: BinaryIO) -> Backup:
             noop("The backup was made by a newer release. %(problem)s"), problem=error
         ) from error
     return Backup(**header, head=head, data=data)
+
+
+def _read_header(file: BinaryIO) -> bytes:
+    """Return the first line of the backup; b"" if there is none.
+
+    In the output of `raft_backup -`, it follows anything that the project prints while it starts.
+    """
+    skipped_bytes = 0
+    while skipped_bytes < PIECE_BYTES and (line := file.readline(PIECE_BYTES)):
+        _printed, start, rest = line.partition(b'{"' + _KEY.encode())
+        if start:
+            return start + rest
+        skipped_bytes += len(line)
+    return b""
 
 
 def _read_line(file: BinaryIO) -> Iterator[bytes]:

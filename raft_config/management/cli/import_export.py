@@ -83,7 +83,7 @@ def _export(terminal: Terminal, options: Namespace) -> Exit:
     )
     for omission in omissions:
         terminal.notify(omission.in_words())  # on stderr, because the export may go to stdout
-    if options.output is None:
+    if options.output in (None, "-"):
         # Escape non-ASCII characters if PowerShell or an old code page might corrupt them.
         text = import_export.to_text(data, ascii_only=not terminal.writes_unicode)
         terminal.out.write(text, ending="")

@@ -171,7 +171,7 @@ def _stubs_arguments(parser: ArgumentParser) -> None:
 
 def _stubs(terminal: Terminal, options: Namespace) -> Exit:
     text = stubs()
-    if options.output is None:
+    if options.output in (None, "-"):
         terminal.out.write(text, ending="")
     else:
         write_text(options.output, text)

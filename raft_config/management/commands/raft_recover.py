@@ -23,7 +23,7 @@ from ...exceptions import noop
 from ...node.copies import Standing
 from ...node.node import Node, get_node
 from ..cli.command import TerminalCommand
-from ..cli.files import write_last_backup
+from ..cli.files import backup_folder_option, write_last_backup
 from ..cli.operator_command import confirm_by_typing
 from ..cli.terminal import Exit, Terminal
 from ..cli.write_options import login_name
@@ -48,6 +48,7 @@ class Command(TerminalCommand):
         )
         parser.add_argument("--plan", action="store_true", help=_("show the plan, change nothing"))
         parser.add_argument("--confirm", metavar="WORDS", help=_("the words to type, for scripts"))
+        backup_folder_option(parser)
 
     def run(self, terminal: Terminal, options: Namespace) -> Exit:
         node = get_node()
@@ -92,7 +93,8 @@ class Command(TerminalCommand):
             return terminal.answer({"text": text}, lines)
         if node.state.last_log_index:
             confirm_by_typing("\n".join(lines), f"forget {node.node_id}", options.confirm)
-            terminal.notify(_("A backup of what this node had: %s") % write_last_backup(node))
+            path = write_last_backup(node, options.backup_folder)
+            terminal.notify(_("A backup of what this node had: %s") % path)
         with terminal.progress(_("Waiting for the cluster ...")):
             index = join_again(node, url)
         return terminal.answer({"index": index}, [*lines, _("Done (index %d).") % index])
