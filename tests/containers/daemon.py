@@ -28,8 +28,20 @@ class Docker:
     def __call__(self, *words: str | Path) -> str:
         return self.run("docker", *words)
 
-    def run(self, client: str, *words: str | Path, check: bool = True, **variables: str) -> str:
-        """Return what the client prints, on both streams."""
+    def run(
+        self,
+        client: str,
+        *words: str | Path,
+        check: bool = True,
+        streams: dict | None = None,
+        **variables: str,
+    ) -> str:
+        """Return what the client prints, on both streams, unless `streams` redirects them."""
+        captured = {
+            "stdin": subprocess.DEVNULL,
+            "stdout": subprocess.PIPE,
+            "stderr": subprocess.STDOUT,
+        }
         environment = {
             "PATH": os.environ["PATH"],
             "HOME": str(self.folder),
@@ -40,9 +52,7 @@ class Docker:
         ended = subprocess.run(  # noqa: S603 - our own command
             [client, "--host", self.host, *words],
             env=environment | variables,
-            stdin=subprocess.DEVNULL,
-            stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT,
+            **captured | (streams or {}),
             text=True,
             timeout=COMMAND_SECONDS,
             check=False,

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Iterator
 from contextlib import contextmanager
 from ipaddress import ip_address
@@ -106,9 +105,7 @@ def lost_volume(services: Services) -> Iterator[Proof]:
     with direct_session(None) as session:
         assert session.get(health_url, timeout=30).status_code == 503
     yield lambda: "c has no values"
-    for line in REJOIN.splitlines():
-        words = shlex.split(line.removeprefix("$ docker compose "))
-        services.compose(*words)
+    services.follow(REJOIN)
     services.wait_until_healthy()
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import secrets
+import shlex
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -32,9 +33,24 @@ class Services(ObservedCluster):
 
     # -- what an operator does
 
-    def compose(self, *words: str, check: bool = True) -> str:
+    def compose(self, *words: str, check: bool = True, **streams: object) -> str:
         command = ("--file", self.file, "--project-name", PROJECT, *words)
-        return self.docker.run("docker-compose", *command, check=check, RAFT_SECRET=self.secrets[0])
+        return self.docker.run(
+            "docker-compose", *command, check=check, streams=streams, RAFT_SECRET=self.secrets[0]
+        )
+
+    def follow(self, block: str) -> None:
+        """Run the manual's lines of `docker compose`, with their redirections."""
+        for line in block.splitlines():
+            match shlex.split(line.removeprefix("$ docker compose ")):
+                case [*words, ">", name]:
+                    with (self.log_folder / name).open("wb") as file:
+                        self.compose(*words, stdout=file, stderr=None)
+                case [*words, "<", name]:
+                    with (self.log_folder / name).open("rb") as file:
+                        self.compose(*words, stdin=file)
+                case words:
+                    self.compose(*words)
 
     def start(self, *node_ids: str) -> None:
         self.compose("up", "--detach", "--pull", "never", *node_ids)

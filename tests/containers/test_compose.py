@@ -9,11 +9,11 @@ import pytest
 from tests.faults.registry import Fault
 from tests.faults.run import make_run
 from tests.faults.sessions import direct_session
-from tests.installed.site import ROOT
+from tests.installed.site import ROOT, blocks, eventually
 
 from .daemon import Docker
 from .events import EVENTS
-from .project import PRIVATE_FILES
+from .project import PAGE, PRIVATE_FILES
 from .services import EXAMPLE, Services, running
 from .writers import CHANGES, Load, make_changes
 
@@ -79,6 +79,24 @@ def test_only_a_container_that_accepts_connections_is_called_reachable(services:
     services.compose("stop", "b")
     assert "Node b does not answer." in services.manage("a", "raft_status")
     assert "Node b cannot be reached." in services.manage("a", "raft_doctor")
+
+
+def test_backup_leaves_the_container_and_is_restored_on_each_node(services: Services) -> None:
+    back_up, restore = blocks(PAGE, "Back up and restore a container", "console")
+    services.manage("b", "raft_config", "set", "BANNER=Grüezi")
+    services.follow(back_up)
+    assert "Set (index" in services.manage("b", "raft_config", "set", "BANNER=mistake")
+
+    services.follow(restore)
+
+    def banners() -> set[str]:
+        return {services.manage(node, "raft_config", "get", "BANNER") for node in services.node_ids}
+
+    services.wait_until_healthy()
+    eventually(lambda: banners() == {"Grüezi\n"}, "A node lacks the restored value.")
+    for node_id in services.node_ids:
+        check = "python manage.py raft_backup --check /data/*.backup"
+        assert "is intact" in services.compose("exec", node_id, "sh", "-c", check)
 
 
 def test_fifty_writers_save_every_change(services: Services) -> None:

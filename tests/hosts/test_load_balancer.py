@@ -108,3 +108,23 @@ def test_site_stays_up_without_a_majority(servers: Servers, balancer: LoadBalanc
     with dropping(servers.network, everything(servers)):
         wait_for(are_all_too_old, PATIENCE_SECONDS)
         assert balancer.visit() == {"a", "b", "c"}
+
+
+def test_only_a_get_is_repeated_when_a_web_server_is_down(
+    servers: Servers, balancer: LoadBalancer
+) -> None:
+    """Its health check still passes, as in the first seconds of a restart."""
+    machine = servers.machines["a"]
+    file = machine.root / "etc/nginx/conf.d/shop.conf"
+    original = file.read_text()
+    file.write_text(original.replace("server {", "server { location = /node.json { return 502; }"))
+    try:
+        machine.reload_nginx()
+        assert balancer.visit() == {"b", "c"}
+        with direct_session(balancer.certificate) as visitor:
+            visitor.headers["Host"] = ADDRESSES["a"]
+            url = f"https://{SWITCH_ADDRESS}/node.json"
+            assert 502 in [visitor.post(url, timeout=30).status_code for _ in range(6)]
+    finally:
+        file.write_text(original)
+        machine.reload_nginx()

@@ -292,3 +292,18 @@ def test_services_of_compose_are_a_healthy_cluster_without_a_driver(site: Site) 
         eventually(are_healthy, "a service is not healthy")
         for command in ("raft_status", "raft_doctor"):
             repeat_until_right(lambda: node.manage(command))  # noqa: B023 - at once
+
+
+def test_each_container_meets_the_restricted_pod_security_standard():
+    objects = yaml.safe_load_all(MANIFEST.read_text())
+    (stateful_set,) = [item for item in objects if item["kind"] == "StatefulSet"]
+    pod = stateful_set["spec"]["template"]["spec"]
+    required = {
+        "runAsNonRoot": True,
+        "seccompProfile": {"type": "RuntimeDefault"},
+        "allowPrivilegeEscalation": False,
+        "capabilities": {"drop": ["ALL"]},
+    }
+    for container in pod["initContainers"] + pod["containers"]:
+        context = pod["securityContext"] | container["securityContext"]
+        assert {key: context.get(key) for key in required} == required
