@@ -10,7 +10,7 @@ import pytest
 import time_machine
 
 from raft_config import Conditional, config, schema
-from raft_config.checks import check_declarations
+from raft_config.checks import check_declarations, project_files
 from raft_config.schema import Setting, Settings
 from raft_config.schema.declarative import registry
 
@@ -229,3 +229,14 @@ def test_check_and_admin_say_when_the_day_is_over(
 def test_remove_after_must_be_a_day(update_raft_config, day):
     update_raft_config(SETTINGS={"OLD": Setting(default=False, remove_after=day)})
     assert "such as date(2030, 1, 31)" in str(*schema.problems())
+
+
+def test_data_files_are_left_out_before_any_pattern_is_tried(tmp_path, monkeypatch):
+    folder = tmp_path / "data"
+    folder.mkdir()
+    for name in ("scan.jpg", "rows.csv", "load.py"):
+        (folder / name).touch()
+    tried = set()
+    monkeypatch.setattr(project_files, "fnmatch", lambda name, _pattern: tried.add(name))
+    assert [file.path.name for file in project_files.ProjectFiles([folder]).read()] == ["load.py"]
+    assert tried == {"load.py"}
