@@ -75,6 +75,19 @@ def test_cells_of_a_pasted_column_keep_their_commas(visit):
     assert config.STOPS == ["Basel", "Gießen, Bahnhof", "Bern", '"Roma"; Pizza']
 
 
+@pytest.mark.parametrize("item_type", [str, int])
+@pytest.mark.parametrize(("key", "items"), [("End", "123"), ("Home", "231")])
+def test_pasted_column_does_not_stick_to_an_item(visit, declare, item_type, key, items):
+    declare(STOPS=Setting([item_type(1)]))
+    ada = visit(permissions=["clipboard-read", "clipboard-write"])
+    ada.edit("name=STOPS")
+    ada.type(STOPS="1")
+    ada.page.keyboard.press(key)
+    paste(ada.page, "2\r\n3")
+    ada.press("Save")
+    assert list(map(item_type, items)) == config.STOPS
+
+
 def save_unknown_users(ada):
     names = ", ".join(f"customer{number}" for number in range(12))
     ada.edit("name=PRESALE&text=1")

@@ -112,8 +112,9 @@ class JSONTextField(WrappedField):
             self.widget.attrs |= {"class": classes, "dir": "ltr"}
         else:
             self.hint = _hint(self.items)
+            self.widget.attrs["data-raft-lines"] = True  # for a pasted column
             if separators := self.items.ambiguous_separators:
-                self.widget.attrs["data-raft-separators"] = separators  # for a pasted column
+                self.widget.attrs["data-raft-separators"] = separators
 
     def show(self, text: str) -> None:
         self.initial = text

@@ -219,29 +219,37 @@ function releaseLongMessages() {
   messages.scrollIntoView();
 }
 
-/* Puts quotes around each cell of a pasted column that contains a comma. The server cannot tell such
-   a cell from several items that were typed on one line, and would refuse it. */
-function quotePastedCells(event) {
+/* Gives a pasted column lines of its own, so that its ends do not stick to the items around it. */
+function pasteColumn(event) {
   const input = event.target;
-  const separators = input.dataset?.raftSeparators;
-  if (!separators) return;
+  if (!input.hasAttribute?.("data-raft-lines")) return;
   const pasted = event.clipboardData.getData("text");
   const cells = pasted.split(/[\r\n]+/).map((cell) => cell.trim()).filter(Boolean);
   const before = input.value.slice(0, input.selectionStart);
   const after = input.value.slice(input.selectionEnd);
-  const isSeparator = (character) => separators.includes(character);
-  const isPartOfRow = (cell) => cell.includes("\t") || isSeparator(cell.at(0)) || isSeparator(cell.at(-1));
   const isJson = /^\s*\[[^]*\]\s*$/.test(before + pasted + after);
-  if (cells.length < 2 || cells.some(isPartOfRow) || isJson) return;
+  if (cells.length < 2 || isJson) return;
 
-  const isQuoted = (cell) => /^["'“”„«»‘’].*["'“”„«»‘’]$/.test(cell);
-  const needsQuotes = (cell) => Array.from(cell).some(isSeparator) && !isQuoted(cell);
-  if (!cells.some(needsQuotes)) return;
-  const lines = cells.map((cell) => (needsQuotes(cell) ? `"${cell.replaceAll('"', '""')}"` : cell));
-  if (before && !before.endsWith("\n")) lines.unshift("");
+  const lines = withQuotes(cells, input.dataset.raftSeparators ?? "");
+  const hasNewQuotes = lines.some((line, position) => line !== cells[position]);
+  const followsItem = before !== "" && !before.endsWith("\n");
+  const precedesItem = after !== "" && !after.startsWith("\n");
+  if (!(hasNewQuotes || followsItem || precedesItem)) return;
+  if (followsItem) lines.unshift("");
   if (!after.startsWith("\n")) lines.push("");
   event.preventDefault();
   insertLines(input, lines);
+}
+
+/* Puts quotes around each cell that contains a comma. The server cannot tell such a cell from
+   several items that were typed on one line, and would refuse it. */
+function withQuotes(cells, separators) {
+  const isSeparator = (character) => separators.includes(character);
+  const isPartOfRow = (cell) => cell.includes("\t") || isSeparator(cell.at(0)) || isSeparator(cell.at(-1));
+  if (cells.some(isPartOfRow)) return [...cells];
+  const isQuoted = (cell) => /^["'“”„«»‘’].*["'“”„«»‘’]$/.test(cell);
+  const needsQuotes = (cell) => Array.from(cell).some(isSeparator) && !isQuoted(cell);
+  return cells.map((cell) => (needsQuotes(cell) ? `"${cell.replaceAll('"', '""')}"` : cell));
 }
 
 /* Only execCommand lets Ctrl+Z undo the text, but it takes seconds for thousands of lines. */
@@ -265,7 +273,7 @@ function enhance(form) {
 document.querySelectorAll("[data-raft-count]").forEach(filterAsYouType);
 document.querySelectorAll("[data-raft-guard]").forEach(enhance);
 document.querySelectorAll("[data-raft-attention]").forEach(loadClusterWarning);
-document.addEventListener("paste", quotePastedCells);
+document.addEventListener("paste", pasteColumn);
 // Back then loads such a page with GET. Otherwise the browser would show an error instead of it.
 if (document.querySelector("[data-raft-question]")) history.replaceState(history.state, "", location.href);
 // The browser first scrolls to the saved row.
