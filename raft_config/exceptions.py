@@ -246,9 +246,19 @@ class CopiedDatabaseError(UnavailableError):
 class ConflictError(ProposalError):
     """A value was changed since the caller read it. Nothing of the command was applied."""
 
-    def __init__(self, names: Sequence[str], *, can_be_forced: bool = False) -> None:
-        """`can_be_forced`: `config.revert` has found a later change, so a retry would not help."""
-        if can_be_forced:
+    def __init__(
+        self, names: Sequence[str], *, can_be_forced: bool = False, is_switch: bool = False
+    ) -> None:
+        """`can_be_forced`: `config.revert` has found a later change, so a retry would not help.
+
+        `is_switch`: forcing it would only switch off or resume.
+        """
+        if is_switch:
+            sentence = noop(
+                "%(names)s was changed again since. Pass force=True to undo the switch anyway. "
+                "That keeps the present value and rules."
+            )
+        elif can_be_forced:
             sentence = noop(
                 "%(names)s was changed again since. Pass force=True to revert to the older value "
                 "anyway."

@@ -166,6 +166,8 @@ class PlanReview(SavingView):
 
     def show(self, problem: PageProblem | None = None) -> HttpResponseBase:
         start = self.plan.apply_at
+        overridden = self.plan.overridden
+        only_switched = [name for name in self.plan.changed_since if name not in overridden]
         return self.render(
             "plan",
             self.title,
@@ -178,6 +180,7 @@ class PlanReview(SavingView):
             steps=self.preview.steps(),
             consequences=without_replaced(self.preview.consequences),
             left_out=[(label_of(name), reason) for name, reason in self.left_out.items()],
-            overridden=list(map(label_of, self.plan.changed_since)),
+            overridden=list(map(label_of, overridden)),
+            only_switched=list(map(label_of, only_switched)),
             sees_all=permissions.views_all(self.request.user),
         )

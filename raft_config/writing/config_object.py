@@ -237,7 +237,7 @@ class DeclaredConfig(Reader):
         @hides_secrets
         def __setattr__(self, name: str, value: Any) -> None:
             if name not in self:
-                raise unknown_attribute(name)
+                raise _not_a_setting(name)
             if is_called_by_mock():
                 _module("..live.assignments").patch(name, value)
                 return
@@ -249,7 +249,7 @@ class DeclaredConfig(Reader):
 
         def __delattr__(self, name: str) -> None:
             if name not in self:
-                raise unknown_attribute(name)
+                raise _not_a_setting(name)
             if not is_called_by_mock():
                 raise AttributeError(f"A setting cannot be deleted: use config.reset({name!r}).")
             _module("..live.assignments").unpatch(name)
@@ -391,6 +391,17 @@ def wait_until_applied(
     is_applied = node.wait_until_applied(index, remaining_seconds)
     if not (is_applied and reads_reflect(index)):
         raise StaleReadError(index, node.storage.version(), time.monotonic() - begun_at)
+
+
+def _not_a_setting(name: str) -> AttributeError:
+    """The error for assigning or deleting an attribute of `config` that is not a setting."""
+    if not hasattr(Config, name):
+        return unknown_attribute(name)
+    problem = (
+        f"config.{name} is not a setting, so it cannot be replaced on config itself. In a test, "
+        f'write mock.patch.object(type(config), "{name}").'
+    )
+    return AttributeError(problem, name=None)
 
 
 def _check_options(

@@ -32,7 +32,9 @@ def revert(change: int | Answer, options: Options, *, force: bool) -> int | None
         if isinstance(plan, Cancellation):
             return plan
         if plan.changed_since and not force:
-            raise ConflictError(plan.changed_since, can_be_forced=True)
+            raise ConflictError(
+                plan.changed_since, can_be_forced=True, is_switch=not plan.overridden
+            )
         return _applicable_part(plan)
 
     return _write(make_plan, options)

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from raft_config.admin.cluster import charts, headlines
-from raft_config.cluster.report import overview
+from raft_config.cluster.report import findings, overview
 
 from ..cluster.test_overview import DOWN, composed, said
 
@@ -92,3 +92,15 @@ def test_banner_is_empty_unless_a_node_is_down_or_nothing_can_be_changed(editor,
     assert banner_of(composed()) == ""
     assert banner_of(composed(c=DOWN)).startswith("2 of 3 nodes are up.")
     assert banner_of(election) == election.summary.plain_text
+
+
+@pytest.mark.parametrize(
+    ("problem", "advice"),
+    [
+        (findings.NO_LEADER, "No, wait until there is a leader."),
+        (findings.LEADER_SLOW, "No, first solve the problem above."),
+    ],
+)
+def test_voter_that_could_be_spared_gets_the_real_reason_not_to_stop(problem, advice):
+    cluster = replace(composed(), summary=problem("leader", up=3, voters=3, leader="a"))
+    assert headlines.whether_to_stop(cluster, cluster.nodes[1]) == advice

@@ -288,8 +288,17 @@ def test_revert_tells_of_what_was_changed_again_since(editor, elsewhere):
     last = elsewhere(LIMIT=30)
     expected = "Changed again since then: LIMIT. This overrides the later changes."
     assert expected in editor.text(revert(first))
+    assert "only the switch" not in editor.text(revert(first))
     assert "Changed again" not in editor.text(revert(last))
     assert "Changed again" not in editor.text(restore(first))
+
+
+def test_undo_of_a_switch_off_says_that_it_keeps_a_later_value(editor):
+    index = config.switch_off("OPEN")
+    config.OPEN = False
+    text = editor.text(revert(index))
+    assert "Changed again since then: OPEN. This undoes only the switch, and keeps" in text
+    assert "overrides" not in text
 
 
 def test_revert_suggests_a_comment(editor, elsewhere):

@@ -39,6 +39,16 @@ def test_earlier_rule_overrides_if_it_may_give_a_named_user_another_value(rules,
         (True, {"staff": True, "user is ada": False}, "On for staff, else off for ada, else on"),
         (False, {"user is ada": False, "staff": True}, "On for staff, but not for ada"),
         (
+            False,
+            {"group is X": False, "user is kim": False, "staff": True},
+            "On for staff, but not for X or kim",
+        ),
+        (
+            True,
+            {"staff": True, "group is W": True, "group is X": False, "group is Y": False},
+            "On, except for X or Y, but on for staff and for W",
+        ),
+        (
             1,
             {"staff": 2, "user is ada": 3, "user is bob": 4},
             "2 for staff, else 3 for ada, else 4 for bob, else 1",

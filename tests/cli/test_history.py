@@ -10,6 +10,7 @@ import pytest
 from django.utils import timezone
 
 from raft_config import config, history
+from raft_config.exceptions import ConflictError
 from raft_config.schema import Setting
 from raft_config.writing.building.command_builder import Author
 from raft_config.writing.planning.plan import ChangePlan
@@ -362,3 +363,12 @@ def test_revert_of_a_temporary_value_says_what_it_is_and_that_of_a_plan_cancels_
 def test_keeping_a_temporary_value_is_not_called_a_cancellation():
     sale = config.set("MAX_ITEMS", 30, expires_at=timezone.now() + timedelta(days=1))
     assert "Cancelled" not in run("keep", sale).out
+
+
+def test_forced_undo_of_a_switch_off_keeps_the_later_value_as_it_says():
+    index = config.switch_off("OPEN")
+    config.OPEN = False
+    assert "keeps the present value" in run("revert", index).error
+    with pytest.raises(ConflictError, match="keeps the present value"):
+        config.revert(index)
+    assert (run("revert", index, "--force").code, config.OPEN) == (0, False)

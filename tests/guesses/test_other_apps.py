@@ -4,6 +4,7 @@ import pydoc
 import re
 from importlib import import_module
 from pathlib import Path
+from unittest import mock
 
 import pytest
 from django.core.management import load_command_class
@@ -157,3 +158,13 @@ def test_help_of_the_command_names_the_folder_of_the_manual(monkeypatch):
     parser = load_command_class("raft_config", "raft_config").create_parser("manage.py", "")
     folder = parser.format_help().splitlines()[-1].removeprefix("The manual is in ")
     assert Path(folder, "using.md").is_file()
+
+
+@pytest.mark.parametrize("method", ["set", "get", *sorted(LATER_METHODS)])
+def test_mock_of_a_method_is_led_to_the_class(method):
+    advice = f'mock.patch.object(type(config), "{method}")'
+    with pytest.raises(AttributeError, match=re.escape(advice)):
+        mock.patch.object(config, method).start()
+    with mock.patch.object(type(config), method, mock.Mock()) as replaced:
+        getattr(config, method)("MAX_ITEMS")
+    replaced.assert_called_once_with("MAX_ITEMS")

@@ -13,7 +13,7 @@ from django.utils.safestring import SafeString
 from django.utils.translation import gettext as _
 from django.utils.translation import ngettext
 
-from ...cluster.report.findings import NO_SPARE_VOTER, QUORUM
+from ...cluster.report.findings import NO_LEADER, NO_SPARE_VOTER, QUORUM
 from ...cluster.report.observation import MemberOverview
 from ...cluster.report.overview import DOUBTS, ClusterOverview
 
@@ -58,8 +58,16 @@ def whether_to_stop(overview: ClusterOverview, seen: MemberOverview) -> str:
         return ""
     if not seen.member.is_voter:
         return _("Yes")
-    if overview.summary.code not in HAS_QUORUM or not overview.spare_voters:
+    return _whether_to_stop_voter(overview, seen)
+
+
+def _whether_to_stop_voter(overview: ClusterOverview, seen: MemberOverview) -> str:
+    if overview.spare_voters <= 0:
         return _("No, too few would be left.")
+    if overview.summary.code == NO_LEADER.code:
+        return _("No, wait until there is a leader.")
+    if overview.summary.code not in HAS_QUORUM:
+        return _("No, first solve the problem above.")
     return _("Yes, another one will lead.") if seen.node_id == overview.leader_id else _("Yes")
 
 

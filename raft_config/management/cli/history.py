@@ -121,11 +121,15 @@ def _revert(terminal: Terminal, options: Namespace) -> Exit:
         if isinstance(plan, Cancellation):
             return plan
         if plan.changed_since and not options.force:
-            raise CommandError(
-                _("%s was changed again since. Add --force to revert to the older value anyway.")
-                % ", ".join(plan.changed_since),
-                returncode=Exit.CONFLICT,
+            problem = _(
+                "%s was changed again since. Add --force to revert to the older value anyway."
             )
+            if not plan.overridden:
+                problem = _(
+                    "%s was changed again since. Add --force to undo the switch anyway. That keeps "
+                    "the present value and rules."
+                )
+            raise CommandError(problem % ", ".join(plan.changed_since), returncode=Exit.CONFLICT)
         return _applicable_plan(plan)
 
     planned = plan_at(options.index)

@@ -86,3 +86,11 @@ def for_each(audiences: Sequence[str]) -> str:
     if not first:
         return last
     return _("%(first)s and for %(second)s") % {"first": ", ".join(first), "second": last}
+
+
+def any_of(audiences: Sequence[str]) -> str:
+    """Join the audiences after a “not” or an “except”, which a second “for” would seem to end."""
+    *first, last = audiences
+    if not first:
+        return last
+    return _("%(first)s or %(second)s") % {"first": ", ".join(first), "second": last}

@@ -11,7 +11,7 @@ from django.utils.translation import ngettext
 
 from ..wording import isolated
 from .conditional import Conditional, parse_condition
-from .localized import for_each, joined
+from .localized import any_of, for_each, joined
 from .named_users import overridden_rules
 from .phrases import audience
 
@@ -31,14 +31,15 @@ def flag_summary(flag: Conditional) -> str:
     differing = [text for text, value in cases if value != flag.value]
     exceptions = [text for text, value in cases if value == flag.value]
     if flag.value:
-        line = _("On, except for %s") % audiences(differing)
+        line = _("On, except for %s") % audiences(differing, any_of)
         with_exceptions = _("%(line)s, but on for %(who)s")
     else:
         line = _("On for %s") % audiences(differing)
         with_exceptions = _("%(line)s, but not for %(who)s")
     if not exceptions:
         return line
-    return with_exceptions % {"line": line, "who": audiences(exceptions)}
+    who = audiences(exceptions, for_each if flag.value else any_of)
+    return with_exceptions % {"line": line, "who": who}
 
 
 def cases_summary(conditional: Conditional, write: Callable[[Any], str]) -> str:
@@ -74,7 +75,7 @@ def _in_order(conditional: Conditional, write: Callable[[Any], str]) -> str:
     return line
 
 
-def audiences(conditions: Sequence[str]) -> str:
+def audiences(conditions: Sequence[str], join: Callable[[Sequence[str]], str] = for_each) -> str:
     """Who the first few conditions are for, and how many more there are. It follows “for”."""
     named = []
     for text in conditions[:MAX_NAMED]:
@@ -84,5 +85,5 @@ def audiences(conditions: Sequence[str]) -> str:
         named.append(ngettext("%(more)d more", "%(more)d more", more) % {"more": more})
         line = joined(named)
     else:
-        line = for_each(named)
+        line = join(named)
     return line.replace(" %", "\N{NO-BREAK SPACE}%")
