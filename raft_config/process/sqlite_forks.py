@@ -10,16 +10,18 @@ waits while one of them is in use, and then closes it. Its thread reconnects for
 Guarding the connection covers all that a thread runs, even the project's receivers.
 
 Code that changes a connection's state for a while, as with a PRAGMA, must keep a cursor open.
+A connection that the project has used without Django stays in use until its thread closes it.
 """
 
 from __future__ import annotations
 
 import logging
+import sqlite3
 import threading
 import weakref
 from collections.abc import Callable, Iterator
 from contextlib import suppress
-from functools import cache
+from functools import cache, partial
 from typing import Any, Final
 
 from django.core.exceptions import ImproperlyConfigured
@@ -51,11 +53,20 @@ class ConnectionGuard:
         self._resource = object()
         """Stands for the connection in tickets, which must not keep it alive."""
         self._transaction_ticket: forks.GateTicket | None = None
+        self._lasting_ticket: forks.GateTicket | None = None
+        self._inherited: object = None
+        """The driver's connection that was open when this process was forked."""
         self._create_cursor = connection.create_cursor
+        self._connection_params = connection.get_connection_params
+        self._disable_constraints = connection.disable_constraint_checking
         self._bulk_batch_size = connection.ops.bulk_batch_size
 
         connection.create_cursor = self._create_guarded_cursor
         connection.ops.bulk_batch_size = self._guarded_batch_size
+        connection.disable_constraint_checking = self._guarded_disable_constraints
+        # Another backend may have a driver that takes no factory.
+        if type(connection).get_new_connection.__module__.startswith("django."):
+            connection.get_connection_params = self._params_with_factory
         # `atomic` calls `set_autocommit` at both ends.
         for name in ("connect", "set_autocommit", "commit", "rollback", "close"):
             setattr(connection, name, self._guarded(getattr(connection, name)))
@@ -69,9 +80,9 @@ class ConnectionGuard:
             return True
         if forks.fork_gate.is_in_use(self._resource):
             return False
-        if not self._is_open():
-            return True
         driver_connection = self._connection.connection
+        if not self._is_open() or driver_connection is self._inherited:
+            return True
         with suppress(self._connection.Database.ProgrammingError):  # closed without Django
             # A transaction has no ticket if it was begun by plain SQL, or before the guard.
             if driver_connection.in_transaction or not self._connection.autocommit:
@@ -79,6 +90,28 @@ class ConnectionGuard:
             driver_connection.close()  # Django's `close` refuses other threads
         self._connection.connection = None
         return True
+
+    def note_inherited(self) -> None:
+        """Never close it in this child: that would wait for a thread of the parent."""
+        self._inherited = self._connection.connection
+
+    def _params_with_factory(self) -> dict[str, Any]:
+        return {"factory": partial(WatchedConnection, self._note_use), **self._connection_params()}
+
+    def _note_use(self) -> None:
+        """Nothing tells when a use without Django ends, and closing during it crashes Python."""
+        if not forks.fork_gate.is_in_use(self._resource):
+            self._hold_until_closed()
+
+    def _guarded_disable_constraints(self) -> Any:
+        """A new connection would check them again, in the middle of `loaddata` or a migration."""
+        with self._connection.cursor():
+            self._hold_until_closed()
+            return self._disable_constraints()
+
+    def _hold_until_closed(self) -> None:
+        if self._lasting_ticket is None and not self._connection.is_in_memory_db():
+            self._lasting_ticket = forks.fork_gate.enter(self._resource)
 
     def _is_open(self) -> bool:
         connection = self._connection
@@ -103,15 +136,32 @@ class ConnectionGuard:
                 try:
                     method(*arguments, **options)
                 finally:
-                    self._follow_transaction()
+                    self._update_tickets()
 
         return call
 
-    def _follow_transaction(self) -> None:
+    def _update_tickets(self) -> None:
         if self._transaction_ticket is not None:
             forks.fork_gate.leave(self._transaction_ticket)
         if self._is_open() and not self._connection.autocommit:
             self._transaction_ticket = forks.fork_gate.enter(self._resource)
+        if self._lasting_ticket is not None and not self._is_open():
+            forks.fork_gate.leave(self._lasting_ticket)
+            self._lasting_ticket = None
+
+
+class WatchedConnection(sqlite3.Connection):
+    """The driver's connection. It reports each use, such as `connection.connection.backup()`."""
+
+    def __init__(self, on_use: Callable[[], None], *arguments: Any, **options: Any) -> None:
+        self._on_use = on_use
+        super().__init__(*arguments, **options)
+
+    def __getattribute__(self, name: str) -> Any:
+        # A fork itself needs these two names.
+        if not (name.startswith("_") or name in ("in_transaction", "close")):
+            self._on_use()
+        return super().__getattribute__(name)
 
 
 class GuardedCursor:
@@ -193,3 +243,11 @@ def after_fork_in_parent() -> None:
             "the queries and transactions of receivers short, or use the start method spawn.",
             left_open,
         )
+
+
+def _after_fork_in_child() -> None:
+    for connection_guard in list(_guards.values()):
+        connection_guard.note_inherited()
+
+
+forks.on_fork(in_child=_after_fork_in_child)

@@ -211,6 +211,15 @@ def about_to_split_a_bulk_query(connection):
     assert connection.ops.bulk_batch_size(Group._meta.fields, [Group()]) > 1
 
 
+def reconnected_after_using_the_driver(connection):
+    sqlite_forks.guard(connection)
+    connection.ensure_connection()
+    connection.connection.execute("SELECT 1")
+    connection.disable_constraint_checking()
+    connection.close()
+    yield from between_two_queries(connection)
+
+
 def after_closing_without_django(connection):
     connection.ensure_connection()
     connection.connection.close()
@@ -228,6 +237,7 @@ def after_closing_without_django(connection):
         after_an_error,
         after_closing_within_a_transaction,
         after_closing_without_django,
+        reconnected_after_using_the_driver,
     ],
 )
 def test_idle_connection_is_closed_and_its_thread_continues(path, impatient, caplog, activity):
@@ -268,6 +278,21 @@ def in_a_transaction_of_plain_sql(connection):
     connection.cursor().execute("COMMIT")
 
 
+def using_the_driver_directly(connection):
+    sqlite_forks.guard(connection)  # as for each entry of DATABASES
+    connection.ensure_connection()
+    rows = connection.connection.execute("SELECT id FROM item")
+    yield
+    assert rows.fetchall() == [(1,), (2,), (3,)]
+
+
+def without_foreign_keys(connection):
+    sqlite_forks.guard(connection)
+    with connection.constraint_checks_disabled():
+        yield
+        assert connection.cursor().execute("PRAGMA foreign_keys").fetchall() == [(0,)]
+
+
 def with_autocommit_off(connection):
     connection.set_autocommit(False)
     yield
@@ -281,6 +306,8 @@ def with_autocommit_off(connection):
         reading_rows,
         reading_from_what_execute_returns,
         in_a_transaction_of_plain_sql,
+        using_the_driver_directly,
+        without_foreign_keys,
         with_autocommit_off,
     ],
 )
@@ -290,6 +317,19 @@ def test_connection_in_use_stays_open_and_each_fork_is_logged(path, impatient, c
         assert is_inherited(path)
     assert caplog.text.count("'shop' in the thread raft-test") == 2
     assert "lose the rows" in caplog.text
+
+
+def test_child_never_closes_a_connection_that_it_has_inherited(path, impatient, gate):
+    """A thread that was within a query holds SQLite's mutex, so the child's own fork would hang."""
+    with thread_within(reading_rows, path):
+        child = os.fork()
+        if not child:
+            try:
+                gate.reset()
+                os._exit(0 if is_inherited(path) else 1)
+            finally:
+                os._exit(2)
+    assert os.waitpid(child, 0)[1] == 0
 
 
 @pytest.mark.parametrize("level", ["OFF", "FULL"])
