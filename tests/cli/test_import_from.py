@@ -292,7 +292,7 @@ def test_uploads_are_copied(old_table, settings, update_raft_config, tmp_path):
     config.reset("RESET")
     old_table.fill(STORED="terms.txt", CLEARED=False, PATH=False)
 
-    end_of_migrate()
+    assert "after the import, upload the file again" in "".join(end_of_migrate())
 
     assert (config.BY_DEFAULT.name, config.STORED.name) == ("terms.txt", "terms.txt")
     assert (config.RESET, config.CLEARED, config.PATH) == (None, None, "")

@@ -26,7 +26,9 @@ pytestmark = [
     pytest.mark.skipif(os.environ.get("RAFT_CONFIG_TEST_DB") != "postgres", reason="needs it"),
 ]
 
-INSTALL, REPLICAS, TENANTS, VALUE_OF_TENANT = (code for _, code in snippets("docs/one-database.md"))
+INSTALL, REPLICAS, TENANTS, VALUE_OF_TENANT, PLAIN_MIGRATE = (
+    code for _, code in snippets("docs/one-database.md")
+)
 
 PATIENCE_SECONDS = 120
 SLACK_SECONDS = float(os.environ.get("RAFT_CONFIG_TEST_SLACK", "30"))

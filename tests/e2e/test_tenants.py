@@ -4,13 +4,13 @@ import pytest
 
 from ..installed.site import blocks
 from . import test_one_database
-from .test_one_database import TENANTS, VALUE_OF_TENANT, site  # noqa: F401 - a fixture
+from .test_one_database import PLAIN_MIGRATE, TENANTS, VALUE_OF_TENANT, site  # noqa: F401
 
 # ruff: noqa: F811 - the fixture is an argument
 
 pytestmark = [pytest.mark.long, *test_one_database.pytestmark]
 
-(DROP_TABLES,) = blocks("docs/one-database.md", "django-tenants", "sql")
+(DROP_TABLES,) = blocks("docs/one-database.md", "django-tenants", "postgresql")
 
 MODELS = """
 from django_tenants.models import DomainMixin, TenantMixin
@@ -153,6 +153,21 @@ def test_shared_constance_values_are_imported_once(site):
     assert site.manage("migrate").count("Copied 1") == 1
     add_tenant(site, "florist")
     assert visit(site, "bakery", "florist") == [50, 50]
+
+
+def test_settings_can_have_a_database_without_tenants(site):
+    own_database = """
+from raft_config.storage import sqlite_database
+DATABASES["raft_config"] = sqlite_database(os.path.abspath("raft.sqlite3"))
+RAFT_CONFIG["DATABASE"] = "raft_config"
+"""
+    start(site, WITHOUT_THE_APP, 'SHARED_APPS += ["constance"]')
+    add_tenant(site, "bakery", "from constance import config; config.MAX_ITEMS = 50")
+    configure(site, TENANTS, IMPORT_FROM, OUR_ROUTER, own_database)
+    assert "migrate --database raft_config" in site.manage("migrate")
+    site.python(PLAIN_MIGRATE)
+    assert visit(site, "bakery") == [50]
+    assert schemas_with_our_tables(site) == set()
 
 
 def test_tenants_share_the_tables_and_have_their_own_values(site):

@@ -67,7 +67,7 @@ RUN_BY_THEIR_OWN_TEST = {
     "docs/flag-recipes.md": ("integration/test_flag_recipes.py", 25),
     "docs/flagged-views.md": ("integration/test_recipes.py", 2),
     "docs/notifications.md": ("notify/test_page.py", 3),
-    "docs/one-database.md": ("e2e/test_one_database.py", 4),
+    "docs/one-database.md": ("e2e/test_one_database.py", 5),
     "docs/openfeature.md": ("cli/test_pages.py", 2),
     "docs/operations.md": ("cluster/test_page.py", 8),
     "docs/quickstart.md": ("installed/test_quickstart.py", 5),

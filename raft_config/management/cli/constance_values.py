@@ -39,7 +39,8 @@ def convert_values(
         if stored.get(name) is False:  # "no file"
             stored[name] = ""
         note = _("%(name)s stays a path. To upload files here, declare it as %(declaration)s")
-        notes.append(note % {"name": name, "declaration": line})
+        advice = _("If you do that after the import, upload the file again.")
+        notes.append(note % {"name": name, "declaration": line} + f". {advice}")
     notes += _notes_on_former_flags(declarations)
     notes += _notes_on_datetimes(declarations, stored)
     return notes
