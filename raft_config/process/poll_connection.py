@@ -18,15 +18,17 @@ import os
 import time
 from collections.abc import Callable
 from random import SystemRandom
-from typing import Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 from ..compat import driver_of, has_failed
 from ..conf.isolation import connection_belongs_to_test
 from ..storage.vendors import vendor_class
 from .connections import close, in_place, is_stock, new_connection
 from .forks import fork_gate
-from .listening import Listener, listen
 from .threads import has_green_threads, run_blocking
+
+if TYPE_CHECKING:
+    from .listening import Listener
 
 UNUSED_SECONDS = 10.0
 """A connection is closed after this long without a query. A firewall may have cut it by then."""
@@ -73,6 +75,8 @@ class PollConnection:
         is_direct = not vendor.is_behind_pooler()
         self._is_worth_keeping = is_direct or login_seconds > SLOW_LOGIN_SECONDS
         if is_direct and is_stock(type(self._django)) and not has_green_threads():
+            from .listening import listen  # noqa: PLC0415 - SQLite never needs it
+
             self.listener = listen(self._django)
 
     def _log_in(self) -> float:
