@@ -115,7 +115,7 @@ def test_refused_query_is_rolled_back_to_a_savepoint(old_table):
     old_table.fill(MAX_ITEMS=30)
     with transaction.atomic(), old_table.unreadable(), CaptureQueriesContext(connection) as queries:
         assert left_in_constance() == []
-    assert any(query["sql"].startswith("ROLLBACK TO") for query in queries)
+    assert any("ROLLBACK TO" in str(query["sql"]) for query in queries)
 
 
 @pytest.mark.parametrize(("own", "is_refused"), [(30, False), (20, True), (50, True)])
@@ -155,7 +155,9 @@ def test_change_in_constance_after_a_rollback_is_named(old_table, value, is_edit
     old_table.fill(MAX_ITEMS=value, SITE_NAME="Deli")
 
     assert "not copied: MAX_ITEMS. " in "".join(end_of_migrate())
-    assert "not copied: MAX_ITEMS. " in by_hand("--dry-run").out
+    dry_run = by_hand("--dry-run").out
+    assert "not copied: MAX_ITEMS. " in dry_run
+    assert "`manage.py import_constance --overwrite --dry-run`" in dry_run
     quiet = io.StringIO()
     import_after_migrate.import_after_migrate("default", quiet, verbosity=0)
     assert quiet.getvalue() == ""
