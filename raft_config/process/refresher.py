@@ -37,7 +37,7 @@ from ..conf.isolation import is_query_forbidden_by_test, refuse_real_database, w
 from ..exceptions import NoTestDatabaseError
 from ..storage.local.version_file import MOVED, TOKEN, VersionFile, version_file_of
 from ..storage.queries import PollResult
-from .forks import fork_gate, notice_fork, on_fork
+from .forks import fork_gate, notice_fork, on_fork, wait_for_imports
 from .loader import Keep, Loader, Stored
 from .outages import OutageLog
 from .poll_connection import inherited
@@ -369,6 +369,7 @@ def _stop_pollers() -> None:
 def _prepare_fork() -> None:
     _stop_pollers()
     before_fork()
+    wait_for_imports()
 
 
 def _start_again() -> None:

@@ -34,9 +34,6 @@ from . import forks
 
 logger = logging.getLogger("raft_config")
 
-THREAD_PREFIX: Final = "raft-"
-"""The name of every thread that the app starts begins with this."""
-
 _guards: Final[weakref.WeakValueDictionary[int, ConnectionGuard]] = weakref.WeakValueDictionary()
 """By the id of the connection, which keeps its guard alive."""
 
@@ -44,7 +41,7 @@ _guards: Final[weakref.WeakValueDictionary[int, ConnectionGuard]] = weakref.Weak
 class ConnectionGuard:
     """Holds a ticket of the fork gate during each use of a connection.
 
-    Only `close_if_idle` is called by another thread than the connection's own.
+    Only `close_if_idle` and `note_inherited` are called by the thread that forks.
     """
 
     def __init__(self, connection: Any) -> None:
@@ -209,7 +206,7 @@ def _is_sqlite(engine: str) -> bool:
 
 def _guard_if_ours(connection: BaseDatabaseWrapper, **_: Any) -> None:
     """Guard a connection that was not known in advance, such as one that a receiver has added."""
-    if threading.current_thread().name.startswith(THREAD_PREFIX):
+    if threading.current_thread().name.startswith(forks.THREAD_PREFIX):
         guard(connection)
 
 

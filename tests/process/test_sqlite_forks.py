@@ -2,9 +2,11 @@
 
 import os
 import sqlite3
+import sys
 import threading
 import time
 from contextlib import closing, contextmanager, suppress
+from importlib import import_module
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -100,6 +102,33 @@ def test_fork_waits_until_our_thread_has_released_its_lock(path, monkeypatch, ac
         clock = SimpleNamespace(monotonic=time.monotonic, sleep=lambda _seconds: may_finish.set())
         monkeypatch.setattr(forks, "time", clock)
         assert child_can_write(path)
+
+
+@pytest.mark.parametrize("patience", ["FORK_SECONDS", "GRACE_SECONDS"])
+def test_fork_waits_until_our_thread_has_finished_an_import(tmp_path, monkeypatch, patience):
+    """Django imports its routers and its SQL compiler at a receiver's first query."""
+    (tmp_path / "slow_router.py").write_text(
+        f"import threading; go = threading.Event(); is_done = go.wait({PATIENCE_SECONDS})"
+    )
+    monkeypatch.syspath_prepend(tmp_path)
+    monkeypatch.setattr(forks, "GRACE_SECONDS", 0)
+    monkeypatch.setattr(forks, patience, PATIENCE_SECONDS)
+    if patience == "GRACE_SECONDS":  # the import has begun after the gate was closed
+        monkeypatch.setattr(forks.fork_gate, "_is_busy", lambda: False)
+    thread = start_thread("raft-test", import_module, "slow_router")
+    eventually(lambda: hasattr(sys.modules.get("slow_router"), "go"))
+    module = sys.modules["slow_router"]
+    clock = SimpleNamespace(monotonic=time.monotonic, sleep=lambda _seconds: module.go.set())
+    monkeypatch.setattr(forks, "time", clock)
+
+    child = os.fork()
+    if not child:
+        os._exit(0 if hasattr(module, "is_done") else 1)
+
+    module.go.set()
+    thread.join()
+    del sys.modules["slow_router"]
+    assert os.waitpid(child, 0)[1] == 0
 
 
 @pytest.fixture
@@ -321,7 +350,12 @@ def test_connection_in_use_stays_open_and_each_fork_is_logged(path, impatient, c
 
 def test_child_never_closes_a_connection_that_it_has_inherited(path, impatient, gate):
     """A thread that was within a query holds SQLite's mutex, so the child's own fork would hang."""
-    with thread_within(reading_rows, path):
+
+    def with_a_cursor(connection):
+        with connection.cursor():
+            yield
+
+    with thread_within(with_a_cursor, path):
         child = os.fork()
         if not child:
             try:
@@ -430,3 +464,20 @@ def test_fork_gives_up_a_stuck_thread_but_waits_for_a_query_that_began_later(gat
         gate.close()
         assert (gate.is_in_use("stuck"), gate.is_in_use("query")) == (True, False)
         gate.open()
+
+
+def test_thread_does_not_wait_as_long_as_the_fork_does(gate, monkeypatch):
+    monkeypatch.setattr(forks, "FORK_SECONDS", PATIENCE_SECONDS)
+    forking = threading.Thread(target=lambda: (gate.close(), gate.open()))
+    with gate.passing():
+        forking.start()
+        eventually(lambda: gate._waiting_forks)
+        in_a_thread(lambda: gate.leave(gate.enter()))
+        assert gate._waiting_forks
+    forking.join()
+
+
+def test_connection_to_a_server_is_left_as_it_is():
+    connection = SimpleNamespace(vendor="postgresql")
+    sqlite_forks.guard(connection)
+    assert vars(connection) == {"vendor": "postgresql"}
