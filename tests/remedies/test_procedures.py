@@ -39,8 +39,9 @@ def test_restart(three: Shop) -> None:
 
 def test_back_up_and_restore(three: Shop) -> None:
     a, b, c, *_ = three
-    backup, restore = three.commands(RESTORE)
+    backup, check, restore = three.commands(RESTORE)
     a.type(backup)
+    assert "is intact" in a.type(check)
     value = three.value
     three.change("b")
     join = re.findall(r"On each other node: manage.py (.+)", a.type(restore))[0]
@@ -63,7 +64,7 @@ def test_restore_on_a_fresh_cluster(shop: Shop) -> None:
     assert "Node a has no settings yet" in refusal
     assert "Add --replace" in refusal
 
-    _backup, restore = shop.commands(RESTORE)
+    _backup, _check, restore = shop.commands(RESTORE)
     (join,) = re.findall(r"On each other node: manage.py (.+)", a.type(restore))
     b.type(f"{join} --confirm 'forget b'")
     c.type(f"{join} --confirm 'forget c'")
