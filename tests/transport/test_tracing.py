@@ -22,6 +22,7 @@ from raft_config.transport.wire import encode_envelope
 from raft_config.writing import proposals
 
 from ..support.peers import (
+    PATIENCE_SECONDS,
     SECRETS,
     URLS,
     Peers,
@@ -114,9 +115,13 @@ def by_name(spans):
 def test_proposer_sends_the_leader_the_span_it_waits_in(node, spans, peer_url):
     url, received = peer_url
     node.receive(from_peer(node, append(1)))
-    node.transport.call = lambda _id, _url, *rest: transport_for(node.config).call("b", url, *rest)
+
+    def call_until_answered(_id, _url, name, payload, _timeout_seconds):
+        return transport_for(node.config).call("b", url, name, payload, PATIENCE_SECONDS)
+
+    node.transport.call = call_until_answered
     with pytest.raises(OutcomeUnknownError):
-        proposals.propose({"X": 2}, timeout_seconds=0.1)
+        proposals.propose({"X": 2}, timeout_seconds=0)
     found = by_name(spans)
     write, ask = found["raft_config.write"], found["raft_config.propose"]
     assert ask.parent.span_id == write.context.span_id
