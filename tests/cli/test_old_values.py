@@ -7,11 +7,13 @@ from fractions import Fraction
 import pytest
 from constance import codecs
 from django.core.management.base import CommandError
+from django.core.validators import MaxValueValidator
 from django.db import connection, transaction
 from django.test.utils import CaptureQueriesContext
 from django.utils.translation import gettext_lazy
 
 from raft_config import Conditional, Setting, config
+from raft_config.checks import tenants
 from raft_config.checks.old_values import left_in_constance
 from raft_config.management.cli import import_after_migrate
 
@@ -133,7 +135,30 @@ def test_tenant_must_have_the_values_that_all_would_get(old_table, monkeypatch, 
         assert end_of_migrate()[-1].startswith("Copied 1")
 
 
+def test_tenant_with_values_is_refused_if_the_public_schema_has_no_table(old_table, monkeypatch):
+    old_table.fill(MAX_ITEMS=30)
+    tables = [("deli", import_after_migrate.read_table())]
+    old_table.drop()
+    monkeypatch.setattr(import_after_migrate, "constance_tables_of_tenants", lambda _: tables)
+    with pytest.raises(CommandError, match="of their own: deli"):
+        end_of_migrate()
+
+
+def test_database_without_schemas_is_not_searched_for_tenants(old_table, monkeypatch):
+    monkeypatch.setattr(tenants, "tenant_model_label", lambda: "auth.Group")
+    old_table.fill(MAX_ITEMS=30)
+    assert end_of_migrate()[-1].startswith("Copied 1")
+
+
 # -- values that are skipped
+
+
+def test_equal_value_is_not_named_if_a_later_declaration_refuses_it(old_table, update_raft_config):
+    old_table.fill(MAX_ITEMS=30)
+    config.MAX_ITEMS = 30
+    update_raft_config(SETTINGS={"MAX_ITEMS": Setting(20, validators=[MaxValueValidator(25)])})
+    assert config.MAX_ITEMS == 30
+    assert "not copied" not in "".join(end_of_migrate())
 
 
 def test_first_import_names_only_the_skipped_values_that_differ(old_table):
