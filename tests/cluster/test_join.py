@@ -12,6 +12,7 @@ from raft_config.cluster.operate.join import add_joining_node, forget_all, join_
 from raft_config.cluster.operate.recovery import join_again
 from raft_config.cluster.report.doctor import examine_cluster
 from raft_config.core.configuration import Configuration, Member
+from raft_config.core.effects import Refusal, Refused, error_for
 from raft_config.core.log import Entry
 from raft_config.core.messages import Rejected, Rejection
 from raft_config.exceptions import (
@@ -19,6 +20,7 @@ from raft_config.exceptions import (
     NotLeaderError,
     PeerRejectedError,
     PeerUnavailableError,
+    UnavailableError,
 )
 
 from ..support.peers import (
@@ -133,6 +135,24 @@ def test_doctor_says_why_peers_refuse_a_new_node(one_of_three, monkeypatch):
 def test_joining_again_waits_for_an_election(node):
     node.transport.answers["join"] = Mock(side_effect=[NotLeaderError(None, 3), {"index": 5}])
     assert join_again(node, URLS["b"]) == 5
+
+
+@pytest.mark.parametrize("refusal", [Refusal.CHANGE_PENDING, Refusal.TRANSFERRING, Refusal.WAKING])
+def test_joining_again_waits_while_the_leader_is_busy(node, refusal):
+    """After a restore, one node asks while the one before it is getting its vote."""
+    busy = error_for(Refused(refusal, "b"), 3)
+    node.transport.answers["join"] = Mock(side_effect=[busy, {"index": 5}])
+    assert join_again(node, URLS["b"]) == 5
+
+
+def test_joining_again_reports_a_leader_that_stays_busy(node):
+    def refuse(**_):
+        node.clock.skipped += node.config.write_timeout_seconds
+        raise error_for(Refused(Refusal.CHANGE_PENDING, "b"), 3)
+
+    node.transport.answers["join"] = refuse
+    with pytest.raises(UnavailableError, match="still under way"):
+        join_again(node, URLS["b"])
 
 
 def test_member_does_not_ask_again(node):

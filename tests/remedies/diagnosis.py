@@ -47,7 +47,7 @@ def run_commands(nodes: Cluster, remedy: str) -> None:
     operator = Operator(nodes)
     for node_id, words in commands:
         operator.type(node_id, words)
-        assert f"{words} -> 0 " in operator.did[-1]
+        assert f"{words} -> 0 " in operator.did[-1], operator.did[-1]
 
 
 def await_health(nodes: Cluster, value: str) -> None:

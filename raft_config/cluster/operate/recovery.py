@@ -22,7 +22,7 @@ from ...conf import ETCD
 from ...core.configuration import REMEMBERED_REMOVALS, Configuration, Member
 from ...core.log import Entry
 from ...core.state import NodeState, node_with_snapshot
-from ...exceptions import MembershipError, NotLeaderError, PeerRejectedError, noop
+from ...exceptions import MembershipError, NotLeaderError, PeerRejectedError, UnavailableError, noop
 from ...history.comments import DETACHED, RESTORED
 from ...history.watcher import watcher
 from ...models import MAX_COMMENT_CHARACTERS, MAX_NAME_CHARACTERS
@@ -340,7 +340,7 @@ def plan_joining(node: Node, url: str) -> Facts:
 def join_again(node: Node, url: str) -> int:
     """Wipe this node, and join the cluster of the member at `url`.
 
-    It is safe to repeat this until it succeeds. Raises MembershipError, PeerError, NotLeaderError.
+    It is safe to repeat this until it succeeds. Raises MembershipError, PeerError, ProposalError.
     """
     state = node.state
     member = plan_joining(node, url)
@@ -355,9 +355,10 @@ def join_again(node: Node, url: str) -> int:
             forget_all(node, member.generation)
     seconds = 2 * node.config.write_timeout_seconds
     deadline = node.monotonic() + seconds
-    # If this node led until it was removed, the others are still electing a leader.
+    # If this node led until it was removed, the others are still electing a leader. If another
+    # node has just joined, the leader refuses until that change of the members is committed.
     while node.monotonic() < deadline:
-        with suppress(NotLeaderError):
+        with suppress(NotLeaderError, UnavailableError):
             return ask_to_be_added(node, member.node_id, url, seconds)
         time.sleep(node.config.timing.heartbeat_interval_seconds)
     return ask_to_be_added(node, member.node_id, url, seconds)
