@@ -9,6 +9,7 @@ from contextlib import suppress
 from itertools import count
 from pathlib import Path
 
+import billiard
 import django
 from celery import Celery
 from django.apps import apps
@@ -96,7 +97,16 @@ def celery(times):
         save_rows.delay(number)
     stop_worker.delay()
     start_receiving()
-    app.worker_main(["worker", "--concurrency", "8", "--max-tasks-per-child", "1"])
+    exit_code = 0
+    try:
+        app.worker_main(["worker", "--concurrency", "8", "--max-tasks-per-child", "1"])
+    except SystemExit as ended:
+        exit_code = ended.code or 0
+    # Skip the exit handler of Celery's pool. It takes the lock of the task queue, and waits for
+    # ever if a child has ended with that lock.
+    for child in billiard.active_children():
+        child.terminate()
+    os._exit(exit_code)
 
 
 def main():
