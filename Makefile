@@ -16,12 +16,12 @@ PIP_INSTALL := $(PYTHON) -m pip install -qq --disable-pip-version-check
 
 # These tests cover every branch of core, state_machine and storage. Measuring coverage over the
 # whole suite would take twice as long.
-COVERED_BY := tests/core tests/simulation tests/storage tests/cluster/test_consistency_check.py tests/writing/test_replicate.py tests/writing/test_results.py
+COVERED_BY := tests/raft/core tests/raft/simulation tests/app/storage tests/app/cluster/test_consistency_check.py tests/app/writing/test_replicate.py tests/app/writing/test_results.py
 # One order, so that a run can be repeated; pytest by itself draws a new one each time.
 REPEATABLE := --hypothesis-profile quick --randomly-seed=1
 # These folders and files have no quick test, and each worker would import them for nothing.
-MARKED_FILES = $(shell grep -lE '^pytestmark = .*mark\.(long|slow)' tests/*/test_*.py)
-LEFT_OUT = $(addprefix --ignore=,tests/browser tests/e2e tests/installed tests/remedies $(MARKED_FILES))
+MARKED_FILES = $(shell grep -rlE --include='test_*.py' '^pytestmark = .*mark\.(long|slow)' tests)
+LEFT_OUT = $(addprefix --ignore=,tests/system/browser tests/system/e2e tests/system/installed tests/system/remedies $(MARKED_FILES))
 QUICK := -m "not long and not slow"
 
 # djLint needs Python 3.11, and its older releases format differently.
@@ -82,18 +82,18 @@ docs: $(INSTALLED)
 # Taken by the tests that click through the admin; needs a Chromium on the PATH.
 pictures: $(INSTALLED)
 	RAFT_CONFIG_TEST_BROWSER=1 RAFT_CONFIG_KEEP_PICTURES=1 \
-		$(PYTHON) -m pytest tests/browser/test_story.py tests/browser/test_cluster.py tests/browser/test_every_state.py
+		$(PYTHON) -m pytest tests/system/browser/test_story.py tests/system/browser/test_cluster.py tests/system/browser/test_every_state.py
 
 # MINUTES=5 for a shorter run, OUT=runs.jsonl to keep the results.
 faults: $(INSTALLED)
-	$(PYTHON) -m tests.faults --minutes $(or $(MINUTES),30) $(and $(OUT),--out $(OUT))
+	$(PYTHON) -m tests.system.faults --minutes $(or $(MINUTES),30) $(and $(OUT),--out $(OUT))
 
 # On SQLite, then on SQLite with a failing disk, where each fault adds a cut, then on PostgreSQL.
 power: $(INSTALLED)
-	$(PYTHON) -m tests.power --runs 8 --cuts 100
-	$(PYTHON) -m tests.power --runs 4 --cuts 100 --failing 0.3
+	$(PYTHON) -m tests.system.power --runs 8 --cuts 100
+	$(PYTHON) -m tests.system.power --runs 4 --cuts 100 --failing 0.3
 	if ls -d /usr/lib/postgresql/*/bin >/dev/null 2>&1; then \
-		$(PYTHON) -m tests.power --database postgres --runs 4 --cuts 30; fi
+		$(PYTHON) -m tests.system.power --database postgres --runs 4 --cuts 30; fi
 
 clean:
 	rm -rf $(VENV) build dist htmlcov .coverage .coverage.* .hypothesis \

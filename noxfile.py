@@ -35,10 +35,12 @@ PAIRS = [
 """Django 6 needs Python 3.12, and only its newest release is run on Python 3.15."""
 
 LEFT_OUT = (
-    *("core", "simulation", "orders", "browser", "e2e", "project/test_typing.py"),
-    *("attacks/test_server.py", "containers", "faults", "hosts", "power"),
+    *("raft/core", "raft/simulation", "raft/exhaustive_search", "project/test_typing.py"),
+    *("system/browser", "system/e2e", "system/containers", "system/faults", "system/hosts"),
+    *("system/power", "features/attacks/test_server.py"),
     # These need further drivers, and Debian's uWSGI, which is built for Debian's Python.
-    *("process/test_promises.py", "process/test_same_site.py", "process/test_servers.py"),
+    *("app/process/test_promises.py", "app/process/test_same_site.py"),
+    "app/process/test_servers.py",
     # It collects every test, so it needs all of requirements-dev.txt.
     "project/test_ci.py",
 )
@@ -55,9 +57,10 @@ TOOLS = (
 """What these tests need beside the package and its extras."""
 
 ONE_NODE = (
-    *("schema", "admin/test_editor.py", "admin/test_history.py", "admin/test_list.py"),
-    *("api/test_settings.py", "api/test_writes.py", "cli/test_values.py", "writing/test_config.py"),
-    "integration/test_windows.py",
+    *("app/admin/test_editor.py", "app/admin/test_history.py", "app/admin/test_list.py"),
+    *("app/api/test_settings.py", "app/api/test_writes.py", "app/cli/test_values.py"),
+    *("app/schema", "app/writing/test_config.py"),
+    "system/integration/test_windows.py",
 )
 """They need no second node, no server and no fork."""
 
@@ -95,7 +98,7 @@ def one_node(session: nox.Session) -> None:
     quick = ("-m", "not long", "--hypothesis-profile", "quick")
     paths = (f"tests/{path}" for path in ONE_NODE)
     session.run("python", "-m", "pytest", *quick, *paths, *session.posargs, env={"PYTHONUTF8": "1"})
-    development = "tests/integration/test_development.py"
+    development = "tests/system/integration/test_development.py"
     session.run("python", "-m", "pytest", development, *session.posargs)
 
 

@@ -19,7 +19,7 @@ from pathlib import Path
 from celery import Celery
 
 from demo_site import processes
-from tests.e2e.redis_server import Redis
+from tests.system.e2e.redis_server import Redis
 
 from .idle import usage_of
 from .nodes import Nodes, running, wait_for

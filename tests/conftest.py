@@ -42,11 +42,13 @@ settings.register_profile(
 )
 settings.load_profile("raft_config")
 
+pytest.register_assert_rewrite("tests.support.transcripts")  # so that a failure shows the diff
+
 
 def pytest_addoption(parser):
     text = "fail a test that would be skipped because a program, a package or a right is missing"
     parser.addoption("--no-missing", action="store_true", help=text)
-    text = "write what the steps in tests/transcripts give into their files"
+    text = "write what the steps of the transcripts give into their files"
     parser.addoption("--rewrite-transcripts", action="store_true", help=text)
 
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs a command with a MariaDB of its own, and with the variables that lead the tests there:
-#     tests/mysql.sh .venv/bin/python -m pytest tests/storage
+#     tests/mysql.sh .venv/bin/python -m pytest tests/app/storage
 # MYSQLD=/path/to/mysqld takes that server instead, which may be MySQL 8. The driver is PyMySQL,
 # or mysqlclient with RAFT_CONFIG_TEST_DRIVER=mysqlclient.
 # The server lives in a temporary directory, listens on a socket in there and nowhere else, and is

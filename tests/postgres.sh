@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs a command with a PostgreSQL of its own, and with the variables that lead the tests there:
-#     tests/postgres.sh .venv/bin/python -m pytest tests/storage
+#     tests/postgres.sh .venv/bin/python -m pytest tests/app/storage
 # The server lives in a temporary directory, listens on a socket in there and nowhere else, and is
 # gone when the command ends. It flushes as a real one does: the tests are about that, too.
 set -euo pipefail

@@ -53,7 +53,7 @@ ROOT_URLCONF = "tests.urls"
 STATIC_URL = "static/"
 
 USER = os.getuid() if hasattr(os, "getuid") else "user"  # on Windows, each has its own folder
-# Flushing to a disk would take a third of the tests' time. What a flush is for is in tests/power.
+# Flushing to a disk would take a third of the tests' time. tests/system/power tests the flushes.
 RAM_DISK = Path("/dev/shm")  # noqa: S108 - the file's name has the user and the pid
 HAS_ROOM = os.access(RAM_DISK, os.W_OK) and shutil.disk_usage(RAM_DISK).free > 2**30
 FOLDER = RAM_DISK if HAS_ROOM else Path(tempfile.gettempdir())

@@ -30,7 +30,7 @@ ROOT_PAGES: Final = {
 UNLISTED_PAGES: Final = ("upgrading-a-checkout.md",)
 """Pages that few readers need. A link leads to them, but the navigation does not."""
 
-TRANSCRIPTS: Final = "tests/transcripts/raft"
+TRANSCRIPTS: Final = "tests/raft/transcripts"
 """Text files that pages may link to. The site offers them as downloads."""
 
 LINK: Final = re.compile(r"\]\((?:\.\./|docs/)?([^)#:\s]+)(#[^)]*)?\)")

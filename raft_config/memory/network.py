@@ -1,7 +1,7 @@
 """A network in memory, with its own clock: time passes only while `run` is called.
 
 Messages arrive in order after a fixed delay, unless a link is cut. The simulator in
-tests/simulation has a network that also loses, duplicates and reorders them.
+tests/raft/simulation has a network that also loses, duplicates and reorders them.
 """
 
 from __future__ import annotations

@@ -8,7 +8,7 @@ for one second, or until PostgreSQL announces a change. What a read does depends
     Failing     uses the last values    the same
     Silent      uses the last values    the same without waiting; the worker retries too
 
-Invariants, each with a test in `tests/process/test_invariants.py`:
+Invariants, each with a test in `tests/app/process/test_invariants.py`:
 
 1. `fresh_until` is never more than a second after the last poll was sent.
 2. If a poll finds other values, the token changes before `fresh_until` does. So a reader compares

@@ -7,7 +7,7 @@ Each of the `MEASURES` is tested in two ways (`rates`):
 
 With too little data, neither test decides. The step then waits, or defers to the next step if that
 is watched too. Each step is judged by its own counts, because harm may begin with a larger share,
-and the good counts of an earlier step would hide it. tests/guard measures the error rates.
+and the good counts of an earlier step would hide it. tests/features/guard measures the error rates.
 """
 
 from __future__ import annotations

@@ -69,7 +69,7 @@ def test_each_test_runs_somewhere():
         {test for selection in found for test in selection[key]} for key in ("seen", "run")
     )
     seen |= set(collected((), [["tests"]])["seen"])  # also those of folders that no call names
-    assert any(test.startswith("tests/remedies/") for test in seen)
+    assert any(test.startswith("tests/system/remedies/") for test in seen)
     assert not seen - run, "Add these to .ci/more:\n" + "\n".join(sorted(seen - run))
 
 

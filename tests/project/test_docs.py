@@ -30,8 +30,8 @@ from raft_config.signals import config_changed
 from tools.public_names import PAGES as REFERENCE_PAGES
 from tools.site import UNLISTED_PAGES
 
-from ..cli.conftest import Stdin
-from ..cli.test_pages import Shell, require_same
+from ..app.cli.conftest import Stdin
+from ..app.cli.test_pages import Shell, require_same
 
 ROOT = Path(__file__).resolve().parents[2]
 PAGES_OF_DOCS = [f"docs/{path.name}" for path in sorted((ROOT / "docs").glob("*.md"))]
@@ -55,38 +55,38 @@ PAGES_ABOUT_THE_PROJECT = [
 """Their Python and console blocks run here, starting with the settings of the quickstart."""
 
 RUN_BY_THEIR_OWN_TEST = {
-    "README.md": ("installed/test_quickstart.py", 5),
-    "docs/api.md": ("api/test_page.py", 11),
-    "docs/approval.md": ("approvals/test_page.py", 4),
-    "docs/celery.md": ("installed/test_celery.py", 6),
-    "docs/cli.md": ("cli/test_pages.py", 4),
-    "docs/conditions.md": ("cli/test_pages.py", 6),
-    "docs/constance.md": ("cli/test_moving.py", 7),
-    "docs/deployment.md": ("installed/test_deployment.py", 9),
-    "docs/etcd.md": ("etcd/test_page.py", 3),
-    "docs/flag-recipes.md": ("integration/test_flag_recipes.py", 25),
-    "docs/flagged-views.md": ("integration/test_recipes.py", 2),
-    "docs/notifications.md": ("notify/test_page.py", 3),
-    "docs/one-database.md": ("e2e/test_one_database.py", 5),
-    "docs/openfeature.md": ("cli/test_pages.py", 2),
-    "docs/operations.md": ("cluster/test_page.py", 8),
-    "docs/quickstart.md": ("installed/test_quickstart.py", 5),
-    "docs/recipes.md": ("integration/test_recipes.py", 25),
-    "docs/removing.md": ("cli/test_moving.py", 6),
-    "docs/rollouts.md": ("cli/test_pages.py", 4),
-    "docs/testing.md": ("integration/test_project_tests.py", 3),
-    "docs/three-servers.md": ("installed/test_three_servers.py", 23),
-    "docs/webhooks.md": ("notify/test_page.py", 2),
-    "docs/waffle.md": ("cli/test_moving.py", 12),
+    "README.md": ("system/installed/test_quickstart.py", 5),
+    "docs/api.md": ("app/api/test_page.py", 11),
+    "docs/approval.md": ("app/approvals/test_page.py", 4),
+    "docs/celery.md": ("system/installed/test_celery.py", 6),
+    "docs/cli.md": ("app/cli/test_pages.py", 4),
+    "docs/conditions.md": ("app/cli/test_pages.py", 6),
+    "docs/constance.md": ("app/cli/test_moving.py", 7),
+    "docs/deployment.md": ("system/installed/test_deployment.py", 9),
+    "docs/etcd.md": ("system/etcd/test_page.py", 3),
+    "docs/flag-recipes.md": ("system/integration/test_flag_recipes.py", 25),
+    "docs/flagged-views.md": ("system/integration/test_recipes.py", 2),
+    "docs/notifications.md": ("app/notify/test_page.py", 3),
+    "docs/one-database.md": ("system/e2e/test_one_database.py", 5),
+    "docs/openfeature.md": ("app/cli/test_pages.py", 2),
+    "docs/operations.md": ("app/cluster/test_page.py", 8),
+    "docs/quickstart.md": ("system/installed/test_quickstart.py", 5),
+    "docs/recipes.md": ("system/integration/test_recipes.py", 25),
+    "docs/removing.md": ("app/cli/test_moving.py", 6),
+    "docs/rollouts.md": ("app/cli/test_pages.py", 4),
+    "docs/testing.md": ("system/integration/test_project_tests.py", 3),
+    "docs/three-servers.md": ("system/installed/test_three_servers.py", 23),
+    "docs/webhooks.md": ("app/notify/test_page.py", 2),
+    "docs/waffle.md": ("app/cli/test_moving.py", 12),
 }
 """How many each of them has. If you add one, make sure that it is run."""
 
 NOT_RUN = {
-    "$ .venv/bin/python -m demo_site manage a raft_config rollout": "e2e/test_tour.py types it",
-    "pip install path/to": "tests/installed installs what it has built, tests/e2e starts the demo",
-    "SELECT name, text FROM florist": "e2e/test_tenants.py gives it to PostgreSQL",
-    "$ docker compose exec -T": "tests/containers gives it to Docker",
-    "# haproxy.cfg": "hosts/test_load_balancer.py gives it to HAProxy",
+    "$ .venv/bin/python -m demo_site manage a raft_config rollout": "test_tour.py types it",
+    "pip install path/to": "system/installed installs the wheel, system/e2e starts the demo",
+    "SELECT name, text FROM florist": "system/e2e/test_tenants.py gives it to PostgreSQL",
+    "$ docker compose exec -T": "tests/system/containers gives it to Docker",
+    "# haproxy.cfg": "system/hosts/test_load_balancer.py gives it to HAProxy",
     " editor            node b": "a drawing",
     '{"status": "no values"': "an answer; cluster/test_behind.py gets such answers",
 }
@@ -266,7 +266,7 @@ def test_fast_profile_of_the_page_is_the_one_that_was_measured() -> None:
 def test_page_about_state_machines_runs_and_shows_the_code_of_the_demo(
     monkeypatch, set_raft_config
 ) -> None:
-    """`tests/e2e/test_scenarios.py` runs that of the demo on five nodes."""
+    """`tests/system/e2e/test_scenarios.py` runs that of the demo on five nodes."""
     total, commands, *of_demo = snippets("docs/state-machines.md")
     monkeypatch.setitem(sys.modules, "page", page := ModuleType("page"))
     set_raft_config(STATE_MACHINES={"total": "page.Total"})

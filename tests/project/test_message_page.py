@@ -53,11 +53,11 @@ def test_every_entry_has_a_heading_of_its_own_to_link_to() -> None:
 
 @pytest.mark.slow
 def test_every_remedy_is_followed_by_a_test() -> None:
-    """See `tests/remedies`."""
+    """See `tests/system/remedies`."""
     names = {
         ast.literal_eval(name)
-        for folder in ("remedies", "process")
-        for path in Path(__file__).parent.with_name(folder).glob("test_*.py")
+        for folder in ("system/remedies", "app/process")
+        for path in (Path(__file__).parents[1] / folder).glob("test_*.py")
         for node in ast.walk(ast.parse(path.read_text("utf-8")))
         if isinstance(node, ast.Call) and ast.unparse(node.func) == "pytest.mark.follows"
         for name in node.args

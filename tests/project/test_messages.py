@@ -14,7 +14,7 @@ from raft_config.conf.translation import localized_message
 from raft_config.schema import Setting
 from tools import messages
 
-from ..cli.conftest import run
+from ..app.cli.conftest import run
 
 
 @pytest.fixture

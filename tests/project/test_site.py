@@ -1,4 +1,4 @@
-"""tools/site.py, on a manual of a few pages. tests/browser/test_manual.py opens the real site."""
+"""tools/site.py, on a manual of a few pages. tests/system/browser opens the real site."""
 
 from __future__ import annotations
 

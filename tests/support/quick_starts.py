@@ -3,7 +3,7 @@
 A test of three nodes starts a dozen processes, and most of its time went into their imports and
 into `migrate`. Here they are forks of `fork_server.py`, and a new SQLite database is a copy of the
 first one. Each is still a child of the test, with a pid, streams, signals and an exit code of its
-own. `make demo`, `tests/installed` and `tests/process` start theirs in the usual way.
+own. `make demo`, `tests/system/installed` and `tests/app/process` start theirs in the usual way.
 """
 
 import atexit

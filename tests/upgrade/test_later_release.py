@@ -39,7 +39,7 @@ from raft_config.state_machine import (
 )
 from raft_config.writing.planning.schedule_changes import edit_schedule
 from raft_config.writing.sending import delivery
-from tests.admin.conftest import DIFF, EDIT, HISTORY, LIST, SCHEDULES, Browser, text_of
+from tests.app.admin.conftest import DIFF, EDIT, HISTORY, LIST, SCHEDULES, Browser, text_of
 
 from .later_release import (
     BOB,

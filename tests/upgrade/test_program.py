@@ -73,7 +73,7 @@ from raft_config.state_machine import Command, encode_command
 from raft_config.storage import RaftRouter, sqlite_database
 from raft_config.tasks import beat_schedule, leader_only
 from raft_config.testing import override_config
-from tests.cli.conftest import run
+from tests.app.cli.conftest import run
 
 KEY = "b8Jr6vUoGkIu0QmUPzJrA2bqk2eYwX3nqfJHWmvXeYk"
 HEARD = []

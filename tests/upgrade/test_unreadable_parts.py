@@ -11,7 +11,7 @@ from raft_config.live.setting_state import state_in
 from raft_config.node.node import get_node
 from raft_config.rollouts.counting import Counted
 from raft_config.writing.planning.plan import ChangePlan
-from tests.cli.conftest import run
+from tests.app.cli.conftest import run
 
 from .later_release import (
     BOB,

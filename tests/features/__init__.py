@@ -1,0 +1,1 @@
+"""Features that span several packages."""

@@ -1,0 +1,1 @@
+"""The app with real processes, servers, networks and browsers."""

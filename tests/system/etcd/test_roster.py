@@ -1,0 +1,225 @@
+"""Every kind of command works on etcd, as soon as each running node can apply it."""
+
+import itertools
+import threading
+import time
+from dataclasses import replace
+from datetime import timedelta
+from types import SimpleNamespace
+
+import pytest
+from django.utils import timezone
+
+from raft_config import Setting, config, replicate, rollouts
+from raft_config.cluster.report.doctor import examine_cluster
+from raft_config.core.state import PROTOCOL_VERSION
+from raft_config.exceptions import InvalidCommandError, NotLeaderError, UnsupportedCommandError
+from raft_config.node.etcd import roster
+from raft_config.node.etcd.client import encoded
+from raft_config.node.etcd.roster import Announcement, Roster
+from raft_config.node.node import get_node
+from raft_config.tasks import leader_only
+from tests.app.writing.test_replicate import PATH, words
+from tests.support.peers import eventually
+from tests.support.rollouts import Supervisor
+
+from .conftest import settings_for
+from .server import needs_etcd
+
+pytestmark = needs_etcd
+
+CURRENT = Announcement("1.0", PROTOCOL_VERSION)
+OLD = Announcement("0.1", 1)
+
+
+@pytest.fixture
+def node(transactional_db, shared_etcd, tmp_path, monkeypatch, set_raft_config):
+    for name in ("RENEWED_SECONDS", "FRESH_SECONDS", "TAKEOVER_SECONDS"):
+        monkeypatch.setattr(roster, name, 0.0)
+    more = {"STATE_MACHINES": {"journal": PATH}, "WRITE_TIMEOUT_SECONDS": 1.0}
+    set_raft_config(settings_for(shared_etcd, tmp_path, **more))
+    found = get_node()
+    found.pull()
+    yield found
+    found.close()
+
+
+def driver(node, node_id, announcement=CURRENT):
+    """A process of another node, which has just announced itself."""
+    made = Roster(node.etcd.client, node.etcd.prefix, node_id, lambda: announcement)
+    made.announce()
+    return made
+
+
+def earlier_driver(node, node_id):
+    """What a driver of a release before protocol 3 leaves in etcd."""
+    node.etcd._txn([], [node.etcd._put("leader", node_id.encode())])
+
+
+def earlier_driver_ends(node):
+    node.etcd._txn([], [node.etcd._delete("leader", "leader0")])
+
+
+def write(word):
+    return replicate("journal", {"word": word})
+
+
+def too_old():
+    with pytest.raises(UnsupportedCommandError) as raised:
+        write("refused")
+    assert ", ".join(raised.value.nodes) in str(raised.value)
+    return raised.value.nodes
+
+
+def test_older_nodes_are_named_until_they_are_upgraded(node):
+    for node_id, announcement in {"b": OLD, "c": CURRENT, "d": OLD}.items():
+        driver(node, node_id, announcement)
+    assert too_old() == ("b", "d")
+    assert config.set("LIMIT", 20) == 2  # nothing was stored, and plain changes work
+    driver(node, "b")
+    driver(node, "d")
+    assert write("one") == {"words": ["one"]}
+
+
+def test_doctor_names_the_nodes_of_other_releases(node):
+    node.roster.announce()
+    driver(node, "b", OLD)
+    earlier_driver(node, "c")
+    found = [finding.text for finding in examine_cluster(node) if finding.code == "other-release"]
+    assert [text.partition(",")[0] for text in found] == [
+        "Node b runs release 0.1 (protocol 1)",
+        "Node c runs release ?",
+    ]
+
+
+def test_each_later_version_is_held_back_in_the_same_way(node):
+    driver(node, "b")
+    assert node.older_members(PROTOCOL_VERSION) == {}
+    assert node.older_members(PROTOCOL_VERSION + 1) == {"b": PROTOCOL_VERSION}
+
+
+def test_node_that_is_gone_neither_blocks_nor_leads(node, monkeypatch):
+    monkeypatch.setattr(roster, "LEASE_SECONDS", 2)
+    driver(node, "b", OLD)
+
+    def leads():
+        node.roster.announce()
+        return node.roster.leads
+
+    eventually(leads)
+    assert list(node.roster.read().nodes) == ["a"]
+    assert write("one") == {"words": ["one"]}
+
+
+def test_node_that_announces_nothing_is_noticed(node):
+    earlier_driver(node, "b")
+    assert too_old() == ("b",)
+    earlier_driver_ends(node)
+    assert write("one") == {"words": ["one"]}
+
+
+def test_second_such_node_is_given_the_time_to_show_itself(node, monkeypatch):
+    earlier_driver(node, "b")
+    node.roster.announce()
+    earlier_driver_ends(node)
+    with monkeypatch.context() as patched:
+        waiting, sleep = threading.current_thread(), roster.time.sleep
+
+        def takes_over(seconds):
+            if seconds == roster.TAKEOVER_SECONDS and threading.current_thread() is waiting:
+                earlier_driver(node, "c")
+            sleep(seconds)
+
+        patched.setattr(roster.time, "sleep", takes_over)
+        assert too_old() == ("c",)
+    assert not node.roster.read().do_all_announce
+    earlier_driver_ends(node)
+    write("one")
+    assert words() == ["one"]
+    assert node.roster.read().do_all_announce  # so nobody waits again
+
+
+def test_announcement_that_cannot_be_read_counts_as_the_oldest(node):
+    node.etcd._txn([], [node.etcd._put("nodes/b", b"{")])
+    node.etcd._txn([], [node.etcd._put("nodes/c", b'{"version":99,"of a later release":1}')])
+    assert too_old() == ("b",)
+
+
+def test_rollout_tells_a_node_of_an_older_release_from_one_without_counts(node):
+    rollouts.start("LIMIT", 20, [("50 %", "1h")])
+    driver(node, "b", replace(CURRENT, tallies=()))
+    node.etcd._txn([], [node.etcd._put("nodes/c", b'{"version":3,"tallies":[]}')])
+    Supervisor().poll(3600)
+    assert rollouts.status("LIMIT").obstacle == (
+        "These nodes run an older release, and must be upgraded first: c. "
+        "The counts of these nodes are missing: b."
+    )
+
+
+def test_oldest_protocol_leads_then_the_first_to_come_but_no_halted_node(node):
+    driver(node, "b", replace(OLD, is_halted=True))
+    driver(node, "e")
+    driver(node, "d")
+    driver(node, "c", OLD)
+    assert list(node.roster.read().announced) == ["c", "e", "d", "b"]
+
+
+def test_processes_of_one_node_share_its_lease_and_write_nothing_while_idle(node):
+    def revision():
+        key = encoded(f"{node.etcd.prefix}/nodes/b".encode())
+        return node.etcd.client.request("kv/range", {"key": key})["kvs"][0]["mod_revision"]
+
+    first = driver(node, "b")
+    before = revision()
+    second = driver(node, "b")
+    first.announce()
+    assert (first.leads, second.leads, revision()) == (True, True, before)
+
+
+def test_earlier_release_leads_but_cannot_hold_up_schedules(node):
+    """It may have stopped at an entry that it cannot read."""
+    earlier_driver(node, "b")
+    config.set("LIMIT", 20, apply_at=timezone.now() + timedelta(seconds=0.2))
+    eventually(lambda: node.tick() and config.LIMIT == 20)
+    with pytest.raises(NotLeaderError):
+        node.require_leadership(1.0)
+
+
+def test_leader_counts_while_it_renews_its_lease_and_is_waited_out_once_it_has_died(
+    node, monkeypatch
+):
+    monkeypatch.setattr(roster, "LEASE_SECONDS", 3)
+    drivers = [driver(node, "b"), driver(node, "a")]
+    looks = itertools.count(1)
+
+    def sleep(seconds):
+        time.sleep(seconds)
+        if next(looks) % 6 == 0:
+            for driver in drivers:
+                driver.announce()
+
+    monkeypatch.setattr(roster, "time", SimpleNamespace(sleep=sleep, monotonic=time.monotonic))
+    with pytest.raises(NotLeaderError, match="Node b leads"):
+        node.require_leadership(1.0)
+    del drivers[0]
+    assert leader_only(lambda: "done")() == "done"
+
+
+def test_command_has_the_same_limit_as_with_raft(node):
+    with pytest.raises(InvalidCommandError, match="max_command_bytes"):
+        write("x" * node.config.timing.max_command_bytes)
+
+
+def test_secret_is_not_stored_under_a_key_that_a_running_node_lacks(node, update_raft_config):
+    update_raft_config(SETTINGS={"KEY": Setting("", secret=True)}, ENCRYPTION_KEYS=["k" * 50])
+    get_node().roster.announce()
+    driver(node, "b", replace(CURRENT, encryption_keys=("another",)))
+    earlier_driver(node, "c")  # nothing is known of its keys
+    with pytest.raises(InvalidCommandError, match=r"these nodes lack: b\."):
+        config.KEY = "sk_1"
+    found = {(finding.code, finding.subject) for finding in examine_cluster(get_node())}
+    assert {finding for finding in found if "keys" in finding[0]} == {("other-keys", "node b")}
+    driver(node, "b", get_node().roster.read().nodes["a"])
+    config.KEY = "sk_1"
+    assert config.KEY == "sk_1"
+    get_node().close()

@@ -1,0 +1,311 @@
+"""Beside other packages, each of them the real one."""
+
+import os
+import shutil
+import signal
+import socket
+import subprocess
+import sys
+import sysconfig
+from contextlib import contextmanager
+from importlib.util import find_spec
+
+import pytest
+import requests
+
+from ...app.process.databases import program
+from ...project.test_docs import snippets
+from ...support.peers import PATIENCE_SECONDS, eventually
+from ...support.project import ROOT, Project
+
+pytestmark = pytest.mark.long
+
+
+@pytest.fixture
+def project(tmp_path):
+    return Project(tmp_path)
+
+
+def shell(project, code):
+    return project.run("django", "shell", "-v0", "-c", code)
+
+
+@contextmanager
+def running(*command, **options):
+    with subprocess.Popen(command, **options) as process:  # noqa: S603 - our own command line
+        try:
+            yield
+        finally:
+            process.send_signal(signal.SIGINT)
+
+
+# -- caches of queries
+
+STOCK = """
+from django.db import models
+from raft_config.replicated import ReplicatedModel
+
+class Loaf(ReplicatedModel):
+    id = models.AutoField(primary_key=True)
+"""
+
+COUNT_AFTER_UNSEEN_WRITES = """
+import sqlite3
+from django.contrib.auth.models import Group
+from raft_config import config, history
+from shop.models import Loaf
+
+def counts():
+    return len(history.changes()), Loaf.objects.count(), Group.objects.count()
+
+counts()
+config.MAX_ITEMS = 30
+print(*counts())
+with sqlite3.connect("db.sqlite3") as unseen:
+    unseen.execute("DELETE FROM raft_config_change")
+    unseen.execute("INSERT INTO shop_loaf VALUES (1)")
+    unseen.execute("INSERT INTO auth_group VALUES (1, 'Editors')")
+print(*counts())
+"""
+
+
+@pytest.mark.parametrize("position", [0, 9], ids=["listed first", "listed last"])
+@pytest.mark.parametrize("package", ["cachalot", "cacheops"])
+def test_cache_of_queries_serves_the_sites_tables_but_not_the_nodes(project, package, position):
+    if not find_spec(package):
+        pytest.skip(f"{package} is not installed")
+    redis = project.folder / "redis"
+    project.configure(
+        f"INSTALLED_APPS.append('shop'); INSTALLED_APPS.insert({position}, '{package}')\n"
+        f"CACHEOPS_REDIS = 'unix://{redis}'\n"
+        "CACHEOPS = {'*.*': {'ops': 'all', 'timeout': 3600}}"
+    )
+    project.write("shop/models.py", STOCK)
+    with running(program("redis-server"), "--port", "0", "--unixsocket", redis, "--save", ""):
+        eventually(redis.exists)
+        project.run("django", "migrate", "--run-syncdb")
+        assert shell(project, COUNT_AFTER_UNSEEN_WRITES) == "1 0 0\n0 1 0\n"
+
+
+READ_AFTER_A_SAVE_THAT_WAITED = """
+import sqlite3, threading
+from concurrent.futures import ThreadPoolExecutor
+from django.contrib.auth.models import Group
+from raft_config import config
+
+def in_other_worker(work):
+    with ThreadPoolExecutor() as worker:
+        return worker.submit(work).result()
+
+def name():
+    return Group.objects.get(pk=1).name
+
+Group(pk=1, name="first").save()
+config.MAX_ITEMS = 1
+reader = sqlite3.connect("db.sqlite3", check_same_thread=False, isolation_level=None)
+reader.execute("BEGIN")
+reader.execute("SELECT * FROM auth_group").fetchall()
+threading.Timer(0.5, reader.close).start()
+config.MAX_ITEMS = 2
+
+in_other_worker(name)
+Group(pk=1, name="ours").save()
+print(in_other_worker(name))
+name()
+in_other_worker(Group(pk=1, name="theirs").save)
+print(name())
+"""
+
+
+@pytest.mark.parametrize("package", ["cachalot", "cacheops"])
+def test_cache_of_queries_stays_current_after_a_save_that_waited_for_sqlite(project, package):
+    if not find_spec(package):
+        pytest.skip(f"{package} is not installed")
+    redis = project.folder / "redis"
+    project.configure(
+        f"INSTALLED_APPS.append('{package}')\n"
+        "DATABASES['default']['OPTIONS'] = {}\n"
+        f"CACHEOPS_REDIS = 'unix://{redis}'\n"
+        "CACHEOPS = {'*.*': {'ops': 'all', 'timeout': 3600}}"
+    )
+    with running(program("redis-server"), "--port", "0", "--unixsocket", redis, "--save", ""):
+        eventually(redis.exists)
+        project.run("django", "migrate", "--run-syncdb")
+        assert shell(project, READ_AFTER_A_SAVE_THAT_WAITED) == "ours\ntheirs\n"
+
+
+# -- admindocs
+
+WITH_ADMINDOCS = """
+from tests.settings import INSTALLED_APPS, MIDDLEWARE, STATIC_URL, TEMPLATES
+INSTALLED_APPS += ["django.contrib.admindocs"]
+ROOT_URLCONF, ALLOWED_HOSTS = "urls", ["testserver"]
+"""
+
+URLS = """
+from django.contrib import admin
+from django.urls import include, path
+urlpatterns = [
+    path("admin/doc/", include("django.contrib.admindocs.urls")),
+    path("admin/", admin.site.urls),
+    path("raft/", include("raft_config.urls")),
+    path("api/", include("raft_config.api.urls")),
+]
+"""
+
+OPEN_OUR_DOCS = """
+import re
+from django.contrib.auth.models import User
+from django.test import Client
+
+client = Client(raise_request_exception=False)
+client.force_login(User.objects.create_superuser("ada"))
+for part in ("tags", "filters", "models", "views"):
+    page = client.get(f"/admin/doc/{part}/")
+    print(page.status_code, part, "System Message" in page.text)
+    for url in {*re.findall(f'href="(/admin/doc/{part}/raft_config[^"]*)"', page.text)}:
+        page = client.get(url)
+        print(page.status_code, url, "System Message" in page.text)
+"""
+
+
+def test_each_page_of_admindocs_about_the_app_opens(project):
+    pytest.importorskip("docutils")
+    project.configure(WITH_ADMINDOCS)
+    project.write("urls.py", URLS)
+    project.run("django", "migrate")
+    lines = shell(project, OPEN_OUR_DOCS).splitlines()
+    assert "200 /admin/doc/models/raft_config.storedvalue/ False" in lines
+    assert [line for line in lines if line.split()[::2] != ["200", "False"]] == []
+
+
+# -- uWSGI
+
+BY_HAND = "uwsgi.post_fork_hook, uwsgi.spooler = after_fork, print; spooler = uwsgi.spooler"
+DECORATED = "import uwsgidecorators; uwsgidecorators.postfork(after_fork); spooler = uwsgi.spooler"
+
+WSGI = """
+import threading, uwsgi
+from django.core.wsgi import get_wsgi_application
+
+forks = []
+def after_fork():
+    forks.append(1)
+
+{before}
+django = get_wsgi_application()
+from raft_config import config
+config.MAX_ITEMS
+{after}
+
+def application(environ, start_response):
+    django(environ, lambda *_: None).close()
+    start_response("200 OK", [])
+    has_thread = "raft-watch" in [thread.name for thread in threading.enumerate()]
+    return [f"{{forks}} {{uwsgi.spooler is spooler}} {{has_thread}} {{config.MAX_ITEMS}}".encode()]
+"""
+
+
+@pytest.mark.skipif(
+    not shutil.which(f"uwsgi_python3{sys.version_info.minor}"),
+    reason="Debian's uWSGI is not installed for this version of Python",
+)
+@pytest.mark.parametrize("when", ["before", "after"])
+@pytest.mark.parametrize("hooks", [BY_HAND, DECORATED], ids=["by hand", "uwsgidecorators"])
+def test_hooks_of_the_project_stay_under_uwsgi_and_a_worker_gets_changes(project, hooks, when):
+    project.configure("ROOT_URLCONF, ALLOWED_HOSTS = 'tests.support.no_urls', ['127.0.0.1']")
+    project.write("wsgi.py", WSGI.format(**{"before": "", "after": "", when: hooks}))
+    project.run("django", "migrate")
+    paths = os.pathsep.join(map(str, [ROOT, project.folder, sysconfig.get_path("purelib")]))
+    with socket.create_server(("127.0.0.1", 0)) as listening, requests.Session() as session:
+        session.trust_env = False
+        url = f"http://127.0.0.1:{listening.getsockname()[1]}/"
+        with running(
+            *(program("uwsgi"), "--plugin=python3", "--master", "--enable-threads", "--need-app"),
+            *("--module=wsgi", "--http-socket", f"fd://{listening.fileno()}"),
+            env={"PYTHONPATH": paths, "DJANGO_SETTINGS_MODULE": "site_settings"},
+            pass_fds=[listening.fileno()],
+        ):
+            assert session.get(url, timeout=PATIENCE_SECONDS).text == "[1] True True 20"
+            project.run("django", "raft_config", "set", "MAX_ITEMS=30")
+            assert session.get(url, timeout=PATIENCE_SECONDS).text == "[1] True True 30"
+
+
+# -- a second factor
+
+OTP_SETTINGS = """
+ALLOWED_HOSTS = ["testserver"]
+ROOT_URLCONF = "mysite.urls"
+PASSWORD_HASHERS = ["django.contrib.auth.hashers.MD5PasswordHasher"]
+INSTALLED_APPS += ["django.contrib.admin", "django.contrib.sessions", "rest_framework.authtoken"]
+INSTALLED_APPS += ["django_otp", "django_otp.plugins.otp_static"]
+MIDDLEWARE = [
+    "django.contrib.sessions.middleware.SessionMiddleware",
+    "django.contrib.auth.middleware.AuthenticationMiddleware",
+    "django_otp.middleware.OTPMiddleware",
+]
+"""
+
+OTP_URLS = """
+from django.urls import include, path
+from django_otp.admin import OTPAdminSite
+
+urlpatterns = [
+    path("admin/", OTPAdminSite().urls),
+    path("api/", include("raft_config.api.urls")),
+    path("ofrep/", include("raft_config.ofrep")),
+]
+"""
+
+TRY_EACH_LOGIN = """
+from base64 import b64encode
+from django.contrib.auth.models import User
+from django.test import Client
+from rest_framework.authtoken.models import Token
+
+User.objects.all().delete()
+ada = User.objects.create_superuser("ada", password="secret")
+device = ada.staticdevice_set.create()
+device.token_set.create(token="123456")
+token = Token.objects.create(user=User.objects.create_superuser("script"))
+clients = {
+    "password": Client(headers={"Authorization": "Basic " + b64encode(b"ada:secret").decode()}),
+    "session": Client(),
+    "verified": Client(),
+    "token": Client(headers={"Authorization": f"Token {token.key}"}),
+}
+login = {"username": "ada", "password": "secret"}
+clients["session"].login(**login)
+second_factor = {"otp_device": device.persistent_id, "otp_token": "123456"}
+clients["verified"].post("/admin/login/", login | second_factor)
+for name, client in clients.items():
+    responses = {
+        "write": client.put("/api/MAX_ITEMS/", {"value": 30}, "application/json"),
+        "watch": client.get("/api/watch/"),
+        "ofrep": client.post("/ofrep/v1/evaluate/flags/MAX_ITEMS", {}, "application/json"),
+        "public": client.get("/api/public/"),
+    }
+    print(f"{name}:", *(key for key, response in responses.items() if response.status_code == 200))
+"""
+
+
+def test_api_needs_the_second_factor_only_with_the_advice_of_its_page(project):
+    if not find_spec("django_otp"):
+        pytest.skip("django-otp is not installed")
+    project.configure(OTP_SETTINGS)
+    project.write("mysite/urls.py", OTP_URLS)
+    project.run("django", "migrate", "--skip-checks")
+    assert shell(project, TRY_EACH_LOGIN).splitlines()[:2] == [
+        "password: write watch ofrep public",
+        "session: write watch ofrep public",
+    ]
+
+    module, options = (code for _, code in snippets("docs/api.md") if "VerifiedSession" in code)
+    project.write("mysite/authentication.py", module)
+    project.configure(OTP_SETTINGS + options)
+    assert shell(project, TRY_EACH_LOGIN).splitlines() == [
+        "password: public",
+        "session: public",
+        "verified: write watch ofrep public",
+        "token: write watch ofrep public",
+    ]
