@@ -193,7 +193,7 @@ def check_flags_in_code(_config: RaftConfig) -> Iterator[CheckMessage]:
     I063: a template reads it as false or empty.
     I065: waffle ignores the further words, but here the page fails.
     """
-    from . import (  # noqa: PLC0415 - rarely needed
+    from .source import (  # noqa: PLC0415 - rarely needed
         flag_tags,
         project_files,
         project_names,

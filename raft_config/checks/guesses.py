@@ -16,8 +16,8 @@ from ..conf import RaftConfig, name_of
 from ..conf.loader import ignored_django_settings
 from ..conf.site import has_urls
 from .base import Checks
-from .early_reads import reads_at_import
-from .template_names import OUR_PROCESSOR, reads_without_processor
+from .source.early_reads import reads_at_import
+from .source.template_names import OUR_PROCESSOR, reads_without_processor
 
 checks: Final = Checks()
 

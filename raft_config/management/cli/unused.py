@@ -13,9 +13,9 @@ from django.db.models import Min
 from django.utils.translation import gettext as _
 
 from ... import history
-from ...checks.project_files import TEXTS, ProjectFiles, project_folders
-from ...checks.project_names import settings_named_in, wrong_names_in
-from ...checks.template_names import undeclared_in_template
+from ...checks.source.project_files import TEXTS, ProjectFiles, project_folders
+from ...checks.source.project_names import settings_named_in, wrong_names_in
+from ...checks.source.template_names import undeclared_in_template
 from ...conf import get_config
 from ...exceptions import noop
 from ...live.value_set import Loaded

@@ -11,7 +11,7 @@ from constance.backends.memory import MemoryBackend
 from django.urls import reverse
 
 from raft_config import Conditional, Setting, config
-from raft_config.management.cli.copied_values import declarations_to_paste
+from raft_config.management.cli.moving.copied_values import declarations_to_paste
 
 from .conftest import run
 

@@ -15,7 +15,7 @@ from django.utils.translation import gettext_lazy
 from raft_config import Conditional, Setting, config
 from raft_config.checks import tenants
 from raft_config.checks.old_values import left_in_constance
-from raft_config.management.cli import import_after_migrate
+from raft_config.management.cli.moving import import_after_migrate
 
 from .conftest import SETTINGS
 from .old_table import OldTable

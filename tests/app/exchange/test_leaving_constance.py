@@ -57,7 +57,7 @@ MIGRATE_TOGETHER = """
 import os, pathlib
 from django.core.management import call_command
 from benchmarks.nodes import wait_for
-from raft_config.management.cli import copied_values
+from raft_config.management.cli.moving import copied_values
 write = copied_values.write
 
 def write_when_both_have_planned(*arguments):

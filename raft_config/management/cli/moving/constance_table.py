@@ -15,19 +15,19 @@ from django.db import DEFAULT_DB_ALIAS
 from django.db import Error as DatabaseFailure
 from django.utils.translation import gettext as _
 
-from ...checks.old_tables import DATABASE_BACKEND, ConstanceTable, constance_table
-from ...checks.old_values import IMPORTED, changed_names, imported_names, missing_values
-from ...conf import get_config
-from ...conf.site import constance_setting
-from ...exceptions import ConflictError
-from ...node.node import get_node
-from ...schema import SchemaError, declared, resolve
-from ...state_machine import Bookmark
-from ...writing.sending import delivery
+from ....checks.old_tables import DATABASE_BACKEND, ConstanceTable, constance_table
+from ....checks.old_values import IMPORTED, changed_names, imported_names, missing_values
+from ....conf import get_config
+from ....conf.site import constance_setting
+from ....exceptions import ConflictError
+from ....node.node import get_node
+from ....schema import SchemaError, declared, resolve
+from ....state_machine import Bookmark
+from ....writing.sending import delivery
+from ..terminal import Exit, Terminal, one_line
 from .constance_differences import differing_names, note_on_differences
 from .constance_values import convert_values, replace_path
 from .copied_values import copy_values
-from .terminal import Exit, Terminal, one_line
 
 
 def uses_table() -> bool:

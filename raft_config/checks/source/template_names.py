@@ -15,9 +15,9 @@ from typing import Final
 from django.template import engines
 from django.template.backends.django import DjangoTemplates
 
-from ..conf import close_match
-from ..schema import declared
-from ..schema.flag_names import setting_name
+from ...conf import close_match
+from ...schema import declared
+from ...schema.flag_names import setting_name
 from .project_files import ProjectFiles, SourceFile, own_template_folders, project_folders
 from .project_names import OURS, is_config, without_comments
 

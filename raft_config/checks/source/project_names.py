@@ -14,11 +14,11 @@ from typing import Final, NamedTuple
 
 from django.apps import apps
 
-from ..conf import close_match
-from ..exceptions import ConfigurationError
-from ..schema import declared, present_names
-from ..schema.declarative import attributes, registry
-from ..schema.flag_names import declared_name, is_choice, setting_name
+from ...conf import close_match
+from ...exceptions import ConfigurationError
+from ...schema import declared, present_names
+from ...schema.declarative import attributes, registry
+from ...schema.flag_names import declared_name, is_choice, setting_name
 from .project_files import SourceFile
 
 OURS: Final = "raft_config"

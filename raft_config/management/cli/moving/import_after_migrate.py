@@ -18,19 +18,21 @@ from django.db import Error as DatabaseFailure
 from django.db.migrations.executor import MigrationExecutor
 from django.utils.translation import gettext as _
 
-from ...checks.database_online import check_values_were_brought_along
-from ...checks.old_tables import (
+from ....checks.database_online import check_values_were_brought_along
+from ....checks.old_tables import (
     DATABASE_BACKEND,
     ConstanceTable,
     constance_table,
     constance_tables_of_tenants,
 )
-from ...checks.old_values import imported_names, is_default, may_be_imported, missing_values
-from ...conf import get_config
-from ...conf.site import is_in_tenant_schema
-from ...exceptions import ConfigurationError, ConflictError
-from ...schema import SchemaError, declared
-from .command import TerminalCommand
+from ....checks.old_values import imported_names, is_default, may_be_imported, missing_values
+from ....conf import get_config
+from ....conf.site import is_in_tenant_schema
+from ....exceptions import ConfigurationError, ConflictError
+from ....schema import SchemaError, declared
+from ..command import TerminalCommand
+from ..terminal import Exit, Terminal
+from ..write_options import catch_up
 from .constance_differences import note_on_differences, unexpected_differences
 from .constance_table import (
     copy_table,
@@ -42,8 +44,6 @@ from .constance_table import (
     uses_table,
 )
 from .copied_values import copy_options
-from .terminal import Exit, Terminal
-from .write_options import catch_up
 
 COMMENT: Final = "Copied from constance"
 

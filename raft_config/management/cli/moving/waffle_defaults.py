@@ -11,9 +11,9 @@ from typing import Any, Final
 
 from django.utils.translation import gettext as _
 
-from ...checks.project_names import OURS, WAFFLE, FlagUse
-from ...live import config
-from ...schema import declared
+from ....checks.source.project_names import OURS, WAFFLE, FlagUse
+from ....live import config
+from ....schema import declared
 
 _KINDS: Final = ("switch", "sample", "flag")
 

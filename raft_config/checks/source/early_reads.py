@@ -19,8 +19,8 @@ from typing import Any, Final
 from django.apps import apps
 from django.utils.module_loading import import_string
 
-from ..schema import declared
-from ..schema.declarative import SettingDescriptor, declared_in, registry
+from ...schema import declared
+from ...schema.declarative import SettingDescriptor, declared_in, registry
 from .project_files import ProjectFiles, SourceFile, project_folders
 from .project_names import OURS, is_config
 

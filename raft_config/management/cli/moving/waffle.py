@@ -24,15 +24,16 @@ from django.core.management.base import CommandError
 from django.db import DatabaseError, models
 from django.utils.translation import gettext as _
 
-from ...checks.project_names import FlagUse
-from ...conf.loader import has_locale_middleware, site_languages
-from ...exceptions import noop
-from ...schema import Conditional, SchemaError, declared
-from ...schema.conditions import Clause, Condition
-from ...schema.conditions.comparisons import text_of
-from ...schema.conditions.conditional import ALL, EXACT, WAFFLE_COOKIE
-from ...schema.flag_names import setting_name
-from .command import Subcommand
+from ....checks.source.project_names import FlagUse
+from ....conf.loader import has_locale_middleware, site_languages
+from ....exceptions import noop
+from ....schema import Conditional, SchemaError, declared
+from ....schema.conditions import Clause, Condition
+from ....schema.conditions.comparisons import text_of
+from ....schema.conditions.conditional import ALL, EXACT, WAFFLE_COOKIE
+from ....schema.flag_names import setting_name
+from ..command import Subcommand
+from ..terminal import Exit, Terminal, one_line
 from .copied_values import (
     copy_options,
     copy_values,
@@ -41,7 +42,6 @@ from .copied_values import (
     not_declared,
 )
 from .old_app import CodeReview, review_code
-from .terminal import Exit, Terminal, one_line
 from .waffle_defaults import (
     answer_without_row,
     answers_without_row,

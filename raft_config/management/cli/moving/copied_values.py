@@ -10,20 +10,20 @@ from typing import Any
 from django.core.exceptions import ValidationError
 from django.utils.translation import gettext as _
 
-from ...conf import given_keys
-from ...conf.translation import localized_message
-from ...exceptions import noop
-from ...live import config
-from ...live.value_set import Loaded
-from ...schema import Conditional, SchemaError, declared
-from ...schema.declarations import equals_default
-from ...state_machine import Origin
-from ...writing.answering.outcomes import WriteOutcome
-from ...writing.forecasting.differences import Difference
-from ...writing.planning.plan import ChangePlan
-from .diffs import difference_data, difference_lines, skipped_lines
-from .terminal import Exit, Terminal, one_line
-from .write_options import catch_up, consequence_lines, plan_options, write
+from ....conf import given_keys
+from ....conf.translation import localized_message
+from ....exceptions import noop
+from ....live import config
+from ....live.value_set import Loaded
+from ....schema import Conditional, SchemaError, declared
+from ....schema.declarations import equals_default
+from ....state_machine import Origin
+from ....writing.answering.outcomes import WriteOutcome
+from ....writing.forecasting.differences import Difference
+from ....writing.planning.plan import ChangePlan
+from ..diffs import difference_data, difference_lines, skipped_lines
+from ..terminal import Exit, Terminal, one_line
+from ..write_options import catch_up, consequence_lines, plan_options, write
 
 
 def copy_options(parser: ArgumentParser) -> None:

@@ -15,11 +15,11 @@ from django.core.files.storage import default_storage
 from django.utils import timezone
 from django.utils.translation import gettext as _
 
-from ...conf.translation import localized_message
-from ...exceptions import noop
-from ...schema import SchemaError, declared
-from ...schema.constance import file_kind
-from ...schema.files import to_stored_file
+from ....conf.translation import localized_message
+from ....exceptions import noop
+from ....schema import SchemaError, declared
+from ....schema.constance import file_kind
+from ....schema.files import to_stored_file
 
 
 def convert_values(

@@ -10,9 +10,9 @@ from typing import Final
 
 from django.utils.translation import gettext as _
 
-from ...checks.flag_tags import lines_with_extra_words
-from ...checks.project_files import ProjectFiles, SourceFile, project_folders
-from ...checks.project_names import (
+from ....checks.source.flag_tags import lines_with_extra_words
+from ....checks.source.project_files import ProjectFiles, SourceFile, project_folders
+from ....checks.source.project_names import (
     FLAG_WORDS,
     WAFFLE,
     FlagUse,

@@ -22,9 +22,9 @@ from django.apps import apps
 from django.template import engines
 from django.template.autoreload import get_template_directories
 
-from ..conf.site import upload_folders
+from ...conf.site import upload_folders
 
-OWN_FOLDER: Final = Path(__file__).resolve().parents[1]
+OWN_FOLDER: Final = Path(__file__).resolve().parents[2]
 
 TEXTS: Final = frozenset(
     {".html", ".htm", ".txt", ".xml", ".jinja", ".jinja2", ".j2", ".mjml", ".css"}

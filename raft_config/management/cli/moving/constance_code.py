@@ -9,7 +9,7 @@ from typing import Final
 
 from django.utils.translation import gettext as _
 
-from ...checks.project_files import SourceFile
+from ....checks.source.project_files import SourceFile
 
 _CONSTANCE_CONFIG: Final = re.compile(r"(constance\.(\w+\.)?)?config")
 _CONSTANCE_FORM: Final = re.compile(r"(constance\.\w+\.)?ConstanceForm")

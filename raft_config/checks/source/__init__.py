@@ -1,0 +1,1 @@
+"""Searches the project's own Python files and templates, without running them."""

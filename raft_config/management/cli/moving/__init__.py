@@ -1,0 +1,1 @@
+"""Moves a project from django-constance or django-waffle."""
