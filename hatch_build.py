@@ -14,7 +14,7 @@ RELATIVE = r"\]\((?!\w+:|#)"
 FROM_A_CHECKOUT = r"pip install path/to/raft_config(.*); it is not on PyPI yet"
 MANUAL = (
     *("README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md"),
-    *("docs/*.md", "docs/*.json", "docs/images/*", "examples/*"),
+    *("docs/**/*.md", "docs/*.json", "docs/images/*", "examples/*"),
 )
 
 

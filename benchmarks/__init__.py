@@ -1,4 +1,4 @@
-"""Measurements; docs/benchmarks.md has what they find.
+"""Measurements; docs/design/benchmarks.md has what they find.
 
 python -m benchmarks                  all of them
 python -m benchmarks.start            the start of Django with the app, and without

@@ -1,4 +1,4 @@
-"""The tables of docs/benchmarks.md, one after the other, each in a process of its own.
+"""The tables of docs/design/benchmarks.md, one after the other, each in a process of its own.
 
 They need etcd, Redis and PostgreSQL, which `.ci/run` installs.
 """

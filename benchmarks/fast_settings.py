@@ -1,4 +1,4 @@
-"""The demo's settings with the fast profile of docs/benchmarks.md."""
+"""The demo's settings with the fast profile of docs/design/benchmarks.md."""
 
 from demo_site.settings import *  # noqa: F403
 from demo_site.settings import RAFT_CONFIG as DEMO

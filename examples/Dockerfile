@@ -1,5 +1,5 @@
 # The image for compose.yaml and kubernetes.yaml. Put this file and .dockerignore beside manage.py.
-# docs/deployment.md has the settings and the packages that it needs.
+# docs/cluster/deployment.md has the settings and the packages that it needs.
 ARG BASE_IMAGE=python:3.14-slim
 FROM ${BASE_IMAGE}
 

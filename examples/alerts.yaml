@@ -11,7 +11,7 @@ groups:
           summary: "No metrics from {{ or $labels.instance \"any node\" }}."
           description: Check its web server, and that the scrape job is named raft_config.
 
-      # Each problem of health/ready: see "Problems and warnings" in docs/metrics.md.
+      # Each problem of health/ready: see "Problems and warnings" in docs/reference/metrics.md.
       - alert: RaftConfigNotReady
         expr: raft_config_problem == 1
         for: 1m

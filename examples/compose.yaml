@@ -1,4 +1,4 @@
-# Three nodes of the site "shop". docs/deployment.md has the settings that its image needs.
+# Three nodes of the site "shop". docs/cluster/deployment.md has the settings that its image needs.
 x-environment: &environment
   RAFT_PEERS: a=http://a:8000/raft,b=http://b:8000/raft,c=http://c:8000/raft
   RAFT_SECRET: ${RAFT_SECRET:?Set it to 32 or more random characters}

@@ -1,4 +1,4 @@
-"""Sends mail through the SMTP server that the live settings name. See docs/recipes.md."""
+"""Sends mail through the SMTP server that the live settings name. See docs/settings/recipes.md."""
 
 from __future__ import annotations
 

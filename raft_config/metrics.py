@@ -201,7 +201,7 @@ def _build_registry(*database_collectors: Collector) -> Any:
     return new_registry
 
 
-@login_not_required  # Prometheus cannot log in; docs/monitoring.md says how to restrict access.
+@login_not_required  # Prometheus cannot log in; monitoring.md says how to restrict access.
 @require_safe
 @never_cache
 def view(_request: HttpRequest) -> HttpResponse:

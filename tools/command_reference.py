@@ -1,4 +1,4 @@
-"""The reference of all management commands for docs/cli.md, from their parsers."""
+"""The reference of all management commands for docs/reference/cli.md, from their parsers."""
 
 from __future__ import annotations
 

@@ -13,7 +13,9 @@ from typing import Final
 
 from .messages import PACKAGE, in_template
 
-PAGES: Final = [PACKAGE.parent / "docs" / name for name in ("messages.md", "cluster-messages.md")]
+PAGES: Final = [
+    PACKAGE.parent / "docs/problems" / name for name in ("messages.md", "cluster-messages.md")
+]
 QUOTED: Final = re.compile(r"^- (.+)\n", re.MULTILINE)
 """A message below an entry of the page."""
 

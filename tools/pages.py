@@ -163,7 +163,7 @@ def made(text: str) -> str:
 def main() -> int:
     """1 if a page is not what the code says."""
     wrong = 0
-    for path in sorted((ROOT / "docs").glob("*.md")):
+    for path in sorted((ROOT / "docs").rglob("*.md")):
         text = path.read_text("utf-8")
         fresh = made(text)
         if text == fresh:

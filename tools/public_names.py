@@ -20,7 +20,7 @@ import griffe
 from .messages import PACKAGE
 from .signatures import attribute_signature, call_signature, is_async, is_unpacked, takes_arguments
 
-PAGES: Final = ("python.md", "without-django.md")
+PAGES: Final = ("reference/python.md", "reference/without-django.md")
 LINE: Final = re.compile(r"^(raft_config[\w.]+)(\(\))?(?: as (.+?))?(?:: (.+))?$", re.MULTILINE)
 LISTS: Final = re.compile(r"<!-- made by tools/pages.py: names\n(.*?)-->", re.DOTALL)
 INDENTED_CODE: Final = re.compile(r"(?<=\n\n)(?:    .+\n?)+")

@@ -28,7 +28,7 @@ the result, and `coalescing` decides which messages can be delayed. `encoding` w
 as JSON. Only the standard library and `exceptions` are imported.
 
 "Raft §5.2" cites the extended paper by Ongaro and Ousterhout, "thesis §6.4" Ongaro's dissertation.
-docs/architecture.md lists where this implementation differs, and why.
+docs/design/architecture.md lists where this implementation differs, and why.
 """
 
 from typing import TYPE_CHECKING

@@ -9,7 +9,7 @@ state machine, a network and a clock, and this package holds a simple version of
     MemoryNetwork       delivers messages; its time passes only while it runs, so nothing waits
 
 The tests and the simulator use them, and so can a program that embeds the core:
-docs/architecture.md shows how.
+docs/design/architecture.md shows how.
 """
 
 from .network import MemoryNetwork

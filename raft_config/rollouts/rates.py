@@ -3,7 +3,7 @@
 The requests of one visitor are not independent: a thousand failures of one client say little more
 than one. So a `Rate` has an effective size, the number of independent requests that would be as
 precise. It is estimated from how much the buckets differ (Rao and Scott's design effect).
-docs/architecture.md has the formulas.
+docs/design/architecture.md has the formulas.
 """
 
 from __future__ import annotations

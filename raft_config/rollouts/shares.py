@@ -54,7 +54,7 @@ def can_defer(rollout: Rollout, cases: Cases) -> bool:
     """Whether the present step may end without evidence, because the next one will collect it.
 
     A larger share finds harm sooner, and leaves less of it unnoticed. But each failure proves less
-    there, so more requests fail before a take-back: see the figures in docs/reliability.md.
+    there, so more requests fail before a take-back: see the figures in docs/design/reliability.md.
     """
     if not rollout.defers_evidence:
         return False

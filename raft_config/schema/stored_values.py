@@ -12,7 +12,7 @@ this package, with a new comparison or field.
     the type                    the default
 
 Input never gets this tolerance: `Codec.decode_given` and `clean` refuse all of it. Later releases
-rely on these rules; see "Beside a later release" in docs/architecture.md.
+rely on these rules; see "Beside a later release" in docs/design/architecture.md.
 """
 
 from __future__ import annotations

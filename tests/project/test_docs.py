@@ -34,50 +34,50 @@ from ..app.cli.conftest import Stdin
 from ..app.cli.test_pages import Shell, require_same
 
 ROOT = Path(__file__).resolve().parents[2]
-PAGES_OF_DOCS = [f"docs/{path.name}" for path in sorted((ROOT / "docs").glob("*.md"))]
-PAGES = ["docs/architecture.md"]
+PAGES_OF_DOCS = [path.relative_to(ROOT).as_posix() for path in sorted(ROOT.glob("docs/**/*.md"))]
+PAGES = ["docs/design/architecture.md"]
 PAGES_ABOUT_THE_PROJECT = [
-    "docs/attributes.md",
-    "docs/custom-types.md",
-    "docs/environment.md",
-    "docs/files.md",
-    "docs/history.md",
-    "docs/renaming.md",
-    "docs/scheduling.md",
-    "docs/secrets.md",
-    "docs/settings.md",
-    "docs/signals.md",
-    "docs/switch-off.md",
-    "docs/types.md",
-    "docs/using.md",
-    "docs/validation.md",
+    "docs/flags/attributes.md",
+    "docs/settings/custom-types.md",
+    "docs/settings/environment.md",
+    "docs/settings/files.md",
+    "docs/editing/history.md",
+    "docs/settings/renaming.md",
+    "docs/editing/scheduling.md",
+    "docs/settings/secrets.md",
+    "docs/settings/settings.md",
+    "docs/settings/signals.md",
+    "docs/flags/switch-off.md",
+    "docs/settings/types.md",
+    "docs/settings/using.md",
+    "docs/settings/validation.md",
 ]
 """Their Python and console blocks run here, starting with the settings of the quickstart."""
 
 RUN_BY_THEIR_OWN_TEST = {
     "README.md": ("system/installed/test_quickstart.py", 5),
-    "docs/api.md": ("app/api/test_page.py", 11),
-    "docs/approval.md": ("app/approvals/test_page.py", 4),
-    "docs/celery.md": ("system/installed/test_celery.py", 6),
-    "docs/cli.md": ("app/cli/test_pages.py", 4),
-    "docs/conditions.md": ("app/cli/test_pages.py", 6),
-    "docs/constance.md": ("app/cli/test_moving.py", 7),
-    "docs/deployment.md": ("system/installed/test_deployment.py", 9),
-    "docs/etcd.md": ("system/etcd/test_page.py", 3),
-    "docs/flag-recipes.md": ("system/integration/test_flag_recipes.py", 25),
-    "docs/flagged-views.md": ("system/integration/test_recipes.py", 2),
-    "docs/notifications.md": ("app/notify/test_page.py", 3),
-    "docs/one-database.md": ("system/e2e/test_one_database.py", 5),
-    "docs/openfeature.md": ("app/cli/test_pages.py", 2),
-    "docs/operations.md": ("app/cluster/test_page.py", 8),
-    "docs/quickstart.md": ("system/installed/test_quickstart.py", 5),
-    "docs/recipes.md": ("system/integration/test_recipes.py", 25),
-    "docs/removing.md": ("app/cli/test_moving.py", 6),
-    "docs/rollouts.md": ("app/cli/test_pages.py", 4),
-    "docs/testing.md": ("system/integration/test_project_tests.py", 3),
-    "docs/three-servers.md": ("system/installed/test_three_servers.py", 23),
-    "docs/webhooks.md": ("app/notify/test_page.py", 2),
-    "docs/waffle.md": ("app/cli/test_moving.py", 12),
+    "docs/reference/api.md": ("app/api/test_page.py", 11),
+    "docs/editing/approval.md": ("app/approvals/test_page.py", 4),
+    "docs/cluster/celery.md": ("system/installed/test_celery.py", 6),
+    "docs/reference/cli.md": ("app/cli/test_pages.py", 4),
+    "docs/flags/conditions.md": ("app/cli/test_pages.py", 6),
+    "docs/start/constance.md": ("app/cli/test_moving.py", 7),
+    "docs/cluster/deployment.md": ("system/installed/test_deployment.py", 9),
+    "docs/cluster/etcd.md": ("system/etcd/test_page.py", 3),
+    "docs/flags/flag-recipes.md": ("system/integration/test_flag_recipes.py", 25),
+    "docs/flags/flagged-views.md": ("system/integration/test_recipes.py", 2),
+    "docs/editing/notifications.md": ("app/notify/test_page.py", 3),
+    "docs/deploy/one-database.md": ("system/e2e/test_one_database.py", 5),
+    "docs/reference/openfeature.md": ("app/cli/test_pages.py", 2),
+    "docs/cluster/operations.md": ("app/cluster/test_page.py", 8),
+    "docs/start/quickstart.md": ("system/installed/test_quickstart.py", 5),
+    "docs/settings/recipes.md": ("system/integration/test_recipes.py", 25),
+    "docs/deploy/removing.md": ("app/cli/test_moving.py", 6),
+    "docs/flags/rollouts.md": ("app/cli/test_pages.py", 4),
+    "docs/settings/testing.md": ("system/integration/test_project_tests.py", 3),
+    "docs/cluster/three-servers.md": ("system/installed/test_three_servers.py", 23),
+    "docs/editing/webhooks.md": ("app/notify/test_page.py", 2),
+    "docs/start/waffle.md": ("app/cli/test_moving.py", 12),
 }
 """How many each of them has. If you add one, make sure that it is run."""
 
@@ -97,7 +97,7 @@ FENCED = re.compile(r"^( *)```(\S*)\n(.*?)^\1```", re.MULTILINE | re.DOTALL)
 
 def is_generated(page: str, language: str) -> bool:
     """A signature, a line of a docstring, or an example that test_python_examples.py runs."""
-    return Path(page).name in REFERENCE_PAGES and language in ("pyi", "py", "pycon")
+    return page.removeprefix("docs/") in REFERENCE_PAGES and language in ("pyi", "py", "pycon")
 
 
 def blocks(page: str) -> list[tuple[str, str, str]]:
@@ -193,20 +193,24 @@ def test_receiver_and_task_of_the_pages_are_called(
 ) -> None:
     names: dict[str, Any] = {"__name__": "page"}
     set_raft_config(SETTINGS={"MAX_ITEMS": Setting(20)}, VERSION_FILE=str(tmp_path / "version"))
-    for where, code in snippets("docs/signals.md"):
+    for where, code in snippets("docs/settings/signals.md"):
         run(where, code, names)
     try:
         config.set("MAX_ITEMS", 30, user="eve")
     finally:
         names["config_changed"].disconnect(names["report"])
-    for where, code in snippets("docs/cluster.md") + snippets("docs/leader-tasks.md"):
+    for where, code in snippets("docs/cluster/cluster.md") + snippets(
+        "docs/cluster/leader-tasks.md"
+    ):
         run(where, code, names)
     names["nightly"]()
     assert capsys.readouterr().out.startswith("eve changed MAX_ITEMS\nOnly one node")
 
 
 def test_template_of_the_page_shows_the_setting_twice(set_raft_config) -> None:
-    (text,) = [text for _, language, text in blocks("docs/using.md") if language == "html+django"]
+    (text,) = [
+        text for _, language, text in blocks("docs/settings/using.md") if language == "html+django"
+    ]
     context = context_processors.settings(RequestFactory().get("/"))
     set_raft_config(SETTINGS={"SITE_NAME": Setting("Corner shop")})
     assert Template(text).render(Context(context)).count("Corner shop") == 2
@@ -216,7 +220,9 @@ def test_template_of_the_page_shows_the_setting_twice(set_raft_config) -> None:
 def test_template_of_the_page_shows_the_logo_once_there_is_one(
     tmp_path: Path, set_raft_config
 ) -> None:
-    (text,) = [text for _, language, text in blocks("docs/files.md") if language == "html+django"]
+    (text,) = [
+        text for _, language, text in blocks("docs/settings/files.md") if language == "html+django"
+    ]
     declared = {"LOGO": Setting(None, type="image")}
     set_raft_config(SETTINGS=declared, VERSION_FILE=str(tmp_path / "version"))
     assert Template(text).render(Context()).strip() == ""
@@ -228,7 +234,7 @@ def test_template_of_the_page_shows_the_logo_once_there_is_one(
 def test_snippet_of_the_page_gives_a_health_page() -> None:
     urls = ModuleType("urls")
     names = vars(urls) | {"urlpatterns": []}
-    for where, code in snippets("docs/health.md"):
+    for where, code in snippets("docs/deploy/health.md"):
         run(where, code, names)
     urls.urlpatterns = names["urlpatterns"]
     with override_settings(ROOT_URLCONF=urls):
@@ -250,13 +256,13 @@ def test_advice_of_the_page_lets_a_load_balancer_reach_the_health_checks(setting
     assert status() == HTTPStatus.BAD_REQUEST
     settings.ALLOWED_HOSTS = ["shop.example", "127.0.0.1"]
     assert status() == HTTPStatus.MOVED_PERMANENTLY
-    page = (ROOT / "docs/health.md").read_text()
+    page = (ROOT / "docs/deploy/health.md").read_text()
     settings.SECURE_REDIRECT_EXEMPT = re.findall(r"`(\S+)` to `SECURE_REDIRECT_EXEMPT`", page)
     assert status() == HTTPStatus.OK
 
 
 def test_fast_profile_of_the_page_is_the_one_that_was_measured() -> None:
-    ((where, code),) = snippets("docs/benchmarks.md")
+    ((where, code),) = snippets("docs/design/benchmarks.md")
     names: dict[str, Any] = {"RAFT_CONFIG": {}}
     run(where, code, names)
     assert names["RAFT_CONFIG"].items() <= fast_settings.RAFT_CONFIG.items()
@@ -267,7 +273,7 @@ def test_page_about_state_machines_runs_and_shows_the_code_of_the_demo(
     monkeypatch, set_raft_config
 ) -> None:
     """`tests/system/e2e/test_scenarios.py` runs that of the demo on five nodes."""
-    total, commands, *of_demo = snippets("docs/state-machines.md")
+    total, commands, *of_demo = snippets("docs/cluster/state-machines.md")
     monkeypatch.setitem(sys.modules, "page", page := ModuleType("page"))
     set_raft_config(STATE_MACHINES={"total": "page.Total"})
     run(*total, vars(page))
@@ -278,12 +284,12 @@ def test_page_about_state_machines_runs_and_shows_the_code_of_the_demo(
 
 RUN_HERE = {
     *((page, "python") for page in (*PAGES, *PAGES_ABOUT_THE_PROJECT)),
-    *(("docs/using.md", "html+django"), ("docs/benchmarks.md", "python")),
+    *(("docs/settings/using.md", "html+django"), ("docs/design/benchmarks.md", "python")),
     *((page, "console") for page in PAGES_ABOUT_THE_PROJECT),
-    ("docs/files.md", "html+django"),
-    ("docs/health.md", "python"),
-    ("docs/leader-tasks.md", "python"),
-    *(("docs/state-machines.md", "python"), ("docs/cluster.md", "python")),
+    ("docs/settings/files.md", "html+django"),
+    ("docs/deploy/health.md", "python"),
+    ("docs/cluster/leader-tasks.md", "python"),
+    *(("docs/cluster/state-machines.md", "python"), ("docs/cluster/cluster.md", "python")),
 }
 
 
@@ -322,7 +328,7 @@ def headings(page: Path) -> set[str]:
 
 
 @pytest.mark.parametrize(
-    "page", [*ROOT.glob("*.md"), *ROOT.glob("docs/*.md")], ids=lambda page: page.name
+    "page", [*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md")], ids=lambda page: page.name
 )
 def test_links_within_the_project_lead_somewhere(page: Path) -> None:
     for name, anchor in LINK.findall(FENCED.sub("", page.read_text())):
@@ -349,11 +355,11 @@ def test_readme_leads_to_every_page_except_the_unlisted_ones() -> None:
 
 
 def test_option_with_a_meaning_of_its_own_is_listed_with_its_command() -> None:
-    page = (ROOT / "docs/cli.md").read_text()
+    page = (ROOT / "docs/reference/cli.md").read_text()
     (section,) = re.findall(r"### `raft_config explain`\n(.*?)\n###", page, re.DOTALL)
     assert "\n- `--user NAME`: " in section
 
 
 def test_comparison_counts_the_types_that_there_are() -> None:
     count = len(BUILTIN) + 1  # an Enum takes the kind of its values
-    assert f"| {count} types" in (ROOT / "docs/comparison.md").read_text()
+    assert f"| {count} types" in (ROOT / "docs/start/comparison.md").read_text()

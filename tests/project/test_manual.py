@@ -65,7 +65,7 @@ def test_reference_has_no_private_name():
 
 def operations_of(interface):
     """The words in backticks in one column of the table of interfaces."""
-    lines = (ROOT / "docs/interfaces.md").read_text().splitlines()
+    lines = (ROOT / "docs/reference/interfaces.md").read_text().splitlines()
     header, *rows = (line.strip("| ").split(" | ") for line in lines if line.startswith("| "))
     cells = " ".join(row[header.index(interface)] for row in rows)
     return set(re.findall(r"`([^` ]+)[^`]*`", cells))
@@ -113,11 +113,15 @@ def test_first_part_needs_no_word_of_raft():
 
 
 @pytest.mark.parametrize(
-    ("limit", "page"), [("10,000", "docs/limits.md"), ("512 KiB", "docs/entering-values.md")]
+    ("limit", "page"),
+    [("10,000", "docs/problems/limits.md"), ("512 KiB", "docs/editing/entering-values.md")],
 )
 def test_limit_stands_on_one_page(limit, page):
     # The first has the defaults of keys, the second the limits of other programs.
-    pages = {"README.md", *PAGES_OF_DOCS} - {"docs/reference.md", "docs/comparison.md"}
+    pages = {"README.md", *PAGES_OF_DOCS} - {
+        "docs/reference/reference.md",
+        "docs/start/comparison.md",
+    }
     stated = re.compile(rf"(?<![\d,]){limit}")
     assert {path for path in pages if stated.search((ROOT / path).read_text())} == {page}
 
@@ -129,6 +133,6 @@ def test_changelog_has_an_entry_for_this_version():
 
 @pytest.mark.parametrize("unlisted", UNLISTED_PAGES)
 def test_page_outside_the_navigation_is_linked_once(unlisted):
-    pages = [*ROOT.glob("*.md"), *ROOT.glob("docs/*.md")]
+    pages = [*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md")]
     links = re.findall(rf"{unlisted}[#)]", "".join(page.read_text() for page in pages))
     assert len(links) == 1

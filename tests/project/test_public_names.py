@@ -1,4 +1,4 @@
-"""The generator of docs/python.md says something about each name, or fails."""
+"""The generator of docs/reference/python.md says something about each name, or fails."""
 
 import re
 

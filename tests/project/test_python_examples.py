@@ -1,4 +1,4 @@
-"""Each example of docs/python.md runs as it stands, on the site that the page describes."""
+"""Each example of python.md runs as it stands, on the site that the page describes."""
 
 import doctest
 from datetime import timedelta

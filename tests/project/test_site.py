@@ -46,7 +46,7 @@ def test_each_row_of_the_readme_is_a_group_of_whole_pages(root):
 @pytest.mark.long
 def test_site_has_the_pages_of_the_root_but_does_not_list_an_unlisted_page(root):
     pytest.importorskip("sphinx")
-    (root / "docs/upgrading-a-checkout.md").write_text("# For a few\n")
+    (root / "docs/deploy/upgrading-a-checkout.md").write_text("# For a few\n")
     assert build(root / "site", root) == 0
     guide = (root / "site/guide.html").read_text()
     assert 'href="index.html#documentation"' in guide

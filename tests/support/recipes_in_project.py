@@ -1,4 +1,4 @@
-"""The tests of a project that follows docs/recipes.md. `test_recipes` runs them there."""
+"""The tests of a project that follows docs/settings/recipes.md. `test_recipes` runs them there."""
 
 import base64
 import socketserver

@@ -1,6 +1,6 @@
 """This release beside a later one, or after a rollback.
 
-Later releases rely on all of this: see "Beside a later release" in docs/architecture.md.
+Later releases rely on all of this: see "Beside a later release" in docs/design/architecture.md.
 """
 
 import io

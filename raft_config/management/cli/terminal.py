@@ -21,7 +21,7 @@ from .progress import ProgressLine
 
 
 class Exit(enum.IntEnum):
-    """How an action ended. docs/cli.md explains the codes to the authors of scripts."""
+    """How an action ended. docs/reference/cli.md explains the codes to the authors of scripts."""
 
     DONE = 0
     REFUSED = 1

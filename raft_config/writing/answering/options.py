@@ -1,4 +1,4 @@
-"""The options that a program may give to a write. docs/python.md explains each of them.
+"""The options that a program may give to a write. docs/reference/python.md explains each of them.
 
 A write names one of these classes in its signature, for type checkers and the reference, and passes
 the same class to `check_options`.

@@ -1,4 +1,4 @@
-"""Every session and snippet of docs/api.md runs as it stands, against a real server."""
+"""Every session and snippet of docs/reference/api.md runs as it stands, against a real server."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from raft_config.api.parsing import MAX_BODY_BYTES
 from raft_config.conf import RaftConfig
 from raft_config.state_machine import HISTORY_ENTRIES
 
-PAGE = Path(__file__).resolve().parents[3] / "docs" / "api.md"
+PAGE = Path(__file__).resolve().parents[3] / "docs/reference/api.md"
 ENDPOINTS = PAGE.with_name("endpoints.md")
 CURL_TIMED_OUT = 28  # as a stream does that is not ended by the server
 
@@ -82,7 +82,7 @@ def test_page_names_every_path_code_and_limit():
     assert all(f"`{code}`" in page for code in codes)
     assert f"{MAX_BODY_BYTES // 2**20} MiB" in page
     assert "limits.md#an-old-change-is-missing-from-the-history" in page
-    assert f"{HISTORY_ENTRIES:,} changes" in PAGE.with_name("limits.md").read_text()
+    assert f"{HISTORY_ENTRIES:,} changes" in (PAGE.parents[1] / "problems/limits.md").read_text()
     assert f"({RaftConfig.watch_max_waiters})" in page
     timeouts = f"{watch.DEFAULT_TIMEOUT_SECONDS} by default, {inputs.MAX_TIMEOUT_SECONDS} at most"
     assert timeouts in ENDPOINTS.read_text()

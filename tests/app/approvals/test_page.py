@@ -1,4 +1,4 @@
-"""docs/approval.md runs from top to bottom."""
+"""docs/editing/approval.md runs from top to bottom."""
 
 from django.contrib import admin
 from django.contrib.auth.models import User
@@ -13,12 +13,12 @@ from ..cli.test_pages import Shell, require_same, sessions
 
 def test_page_runs_from_top_to_bottom(bob, deploy):
     names, shell = {}, Shell(lambda _text: None)
-    for where, language, text in blocks("docs/approval.md"):
+    for where, language, text in blocks("docs/editing/approval.md"):
         if language == "python":
             run(where, text, names)
             deploy(names["RAFT_CONFIG"]["SETTINGS"])
             continue
-        for command, expected in sessions("approval.md"):
+        for command, expected in sessions("editing/approval.md"):
             require_same(command, expected, shell(command))
     assert config.PRICE == 15
 

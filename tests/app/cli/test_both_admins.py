@@ -1,6 +1,6 @@
 """The same declaration and the same input give the same value in constance and here.
 
-The exceptions are listed below, under the sentence of docs/constance.md that explains them.
+The exceptions are listed below, under the sentence of docs/start/constance.md that explains them.
 """
 
 from __future__ import annotations
@@ -93,7 +93,7 @@ EXCEPTIONS = {
 
 
 def test_each_exception_is_in_the_manual():
-    page = (ROOT / "docs" / "constance.md").read_text()
+    page = (ROOT / "docs/start/constance.md").read_text()
     table = page.partition("| difference |")[2].partition("\n\n")[0]
     assert re.findall(r"^\| (.*?) \|", table, re.MULTILINE) == list(EXCEPTIONS)
 

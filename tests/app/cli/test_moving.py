@@ -99,7 +99,7 @@ DELETE_ADA = "User.objects.get(username='ada').delete()"
 
 @pytest.fixture
 def waffle_site(tmp_path):
-    site = Site(tmp_path, "waffle.md")
+    site = Site(tmp_path, "start/waffle.md")
     site.write("shop/__init__.py", "")
     site.write("shop/migrations/__init__.py", "")
     site.add_settings(
@@ -288,7 +288,7 @@ PRINT_VALUES = (
 
 
 def test_site_moves_from_constance(tmp_path):
-    site = Site(tmp_path, "constance.md")
+    site = Site(tmp_path, "start/constance.md")
     site.add_settings(REMOVE_THE_APP, CONSTANCE)
     site.manage("migrate")
     site.shell(VALUES)
@@ -311,7 +311,7 @@ def test_site_moves_from_constance(tmp_path):
 
 
 def test_site_moves_from_constance_in_one_release(tmp_path):
-    site = Site(tmp_path, "constance.md")
+    site = Site(tmp_path, "start/constance.md")
     site.add_settings(REMOVE_THE_APP, CONSTANCE)
     site.manage("migrate")
     site.shell(VALUES)
@@ -360,7 +360,7 @@ RAFT_CONFIG["VERSION_FILE"] = str(HERE / os.environ.get("MACHINE", "web"))
 
 @pytest.mark.parametrize("option", ["at_least=index", 'consistency="linearizable"'])
 def test_task_on_another_machine_reads_the_new_value_as_it_did_with_constance(tmp_path, option):
-    site = Site(tmp_path, "constance.md")
+    site = Site(tmp_path, "start/constance.md")
     _import_from, _declare_secret, tasks = site.snippets
     site.add_settings(CONSTANCE, TWO_MACHINES)
     site.write("shop/tasks.py", tasks.replace("at_least=index", option))
@@ -407,7 +407,7 @@ print(*sorted({permission.content_type.app_label for permission in Permission.ob
 
 
 def test_removing_the_app_saves_the_values_and_leaves_nothing_in_the_database(tmp_path):
-    site = Site(tmp_path, "removing.md")
+    site = Site(tmp_path, "deploy/removing.md")
     site.write("site_urls.py", URLS)
     site.add_settings(DECLARATIONS)
     site.manage("migrate")

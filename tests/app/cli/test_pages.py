@@ -1,4 +1,4 @@
-"""Every session of docs/cli.md runs as it stands."""
+"""Every session of docs/reference/cli.md runs as it stands."""
 
 from __future__ import annotations
 
@@ -66,7 +66,7 @@ def test_every_session_of_the_page_prints_what_the_page_says(
     monkeypatch.chdir(tmp_path)
     update_raft_config(SETTINGS=SETTINGS)
     shell = Shell(stdin)
-    found = list(sessions("cli.md"))
+    found = list(sessions("reference/cli.md"))
     assert len(found) > 10
     for command, expected in found:
         require_same(command, expected, shell(command))
@@ -78,7 +78,9 @@ def require_same(command, expected, printed):
     )
 
 
-@pytest.mark.parametrize("page", ["conditions.md", "openfeature.md", "rollouts.md"])
+@pytest.mark.parametrize(
+    "page", ["flags/conditions.md", "reference/openfeature.md", "flags/rollouts.md"]
+)
 def test_page_on_conditions_runs_from_top_to_bottom(settings, update_raft_config, stdin, page):
     User.objects.create_user("ada", is_staff=True)
     names = {}

@@ -20,7 +20,7 @@ from .sites import follow_first_advice, operate
 from .troubles import OTHER_KEY, USUAL, TroubledSites
 
 STATED_SECONDS = 15
-"""docs/cluster-limits.md promises an answer within this time."""
+"""docs/problems/cluster-limits.md promises an answer within this time."""
 
 
 @dataclass

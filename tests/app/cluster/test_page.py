@@ -1,4 +1,4 @@
-"""Every session of docs/operations.md runs as it stands, on a node among peers."""
+"""Every session of docs/cluster/operations.md runs as it stands, on a node among peers."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from ...support.peers import Clock, eventually
 from ..cli.conftest import Stdin, run
 from .conftest import become_a_copy, newcomer
 
-PAGE = Path(__file__).resolve().parents[3] / "docs" / "operations.md"
+PAGE = Path(__file__).resolve().parents[3] / "docs/cluster/operations.md"
 SESSION = re.compile(
     r"(?:^<!-- given: (?P<given>.*?) -->\n)?^```console\n(?P<lines>.*?)^```",
     re.MULTILINE | re.DOTALL,

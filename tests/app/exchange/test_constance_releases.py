@@ -1,4 +1,4 @@
-"""Each release of constance fills its table, and the site leaves it as docs/constance.md says.
+"""Each release of constance fills its table, and the site leaves it as constance.md says.
 
 `.ci/more moving` installs those releases.
 """
@@ -144,7 +144,7 @@ DATABASE_ROUTERS = [Router()]
 
 
 def test_derived_key_needs_no_action_and_can_be_replaced(tmp_path):
-    (derived_key,) = blocks("docs/secrets.md", "Software that others install", "python")
+    (derived_key,) = blocks("docs/settings/secrets.md", "Software that others install", "python")
     secret = "from raft_config import Setting; CONSTANCE_CONFIG['TEAM'] = Setting('', secret=True)"
     site = Site(tmp_path, "4.5.0")
     site.deploy(REMOVED, secret, derived_key)

@@ -40,7 +40,7 @@ from raft_config import Conditional, Setting, config
 from raft_config.flags import FlagRequiredMixin, flag_is_active, flag_required
 from raft_config.testing import override_config
 
-GUIDE = Path(__file__).parents[3] / "docs" / "conditions.md"
+GUIDE = Path(__file__).parents[3] / "docs/flags/conditions.md"
 USERS = {"ada": User(username="ada", is_staff=True), "bob": User(username="bob")}
 urlpatterns = []
 events = []

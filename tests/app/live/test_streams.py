@@ -53,7 +53,9 @@ def download(_request):
 
 def recipe(call=AFTER_COMMIT):
     """The names that the manual's advice defines. Its view `invoice` releases with this call."""
-    ((where, code),) = [pair for pair in snippets("docs/using.md") if "def invoice" in pair[1]]
+    ((where, code),) = [
+        pair for pair in snippets("docs/settings/using.md") if "def invoice" in pair[1]
+    ]
     names = {"__name__": "page", "config": config, "issue_invoice": issue_invoice}
     run(where, code.replace(AFTER_COMMIT, call), names)
     return names

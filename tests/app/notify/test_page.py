@@ -1,4 +1,4 @@
-"""docs/notifications.md and docs/webhooks.md run as they stand."""
+"""docs/editing/notifications.md and docs/editing/webhooks.md run as they stand."""
 
 from __future__ import annotations
 
@@ -19,13 +19,13 @@ from ..cli.test_pages import DOCS, Shell, sessions
 from .conftest import send
 from .receivers import SECRET, web_server
 
-PAGE = "docs/notifications.md"
+PAGE = "docs/editing/notifications.md"
 
 
 @pytest.mark.slow
 def test_page_runs_from_top_to_bottom(hook, configure, mailbox, monkeypatch):
     targets, _test, _list = (text for _, _, text in blocks(PAGE))
-    verify, example = (text for _, _, text in blocks("docs/webhooks.md"))
+    verify, example = (text for _, _, text in blocks("docs/editing/webhooks.md"))
     heard, names = [], {"RAFT_CONFIG": {}}
     monkeypatch.setitem(sys.modules, "shop.audit", SimpleNamespace(record=heard.append, __spec__=1))
     with web_server() as chat:
@@ -40,7 +40,7 @@ def test_page_runs_from_top_to_bottom(hook, configure, mailbox, monkeypatch):
         with time_machine.travel(datetime(2030, 1, 31, 8, tzinfo=timezone.utc), tick=False):
             config.set("FEE", 2, user="ada", comment="New contract")
         send()
-        for command, printed in sessions("notifications.md"):
+        for command, printed in sessions("editing/notifications.md"):
             assert Shell(lambda _text: None)(command) == printed
     headers, body = hook.attempts[0]
     request = RequestFactory().post("/", body, "application/json", headers=headers)
@@ -50,5 +50,5 @@ def test_page_runs_from_top_to_bottom(hook, configure, mailbox, monkeypatch):
 
 
 def test_page_names_every_type():
-    text = (DOCS / "webhooks.md").read_text()
+    text = (DOCS / "editing/webhooks.md").read_text()
     assert [title for title in TITLES if f"`{title}`" not in text] == []

@@ -83,7 +83,7 @@ def test_no_new_spelling_begins_with_another():
 
 
 def test_manual_lists_every_operator():
-    manual = (Path(__file__).parents[3] / "docs/reference.md").read_text(encoding="utf-8")
+    manual = (Path(__file__).parents[3] / "docs/reference/reference.md").read_text(encoding="utf-8")
     assert [name for name in OPERATORS if name and f"`{name}`" not in manual] == []
 
 

@@ -75,9 +75,9 @@ OWN = f"{__name__}.project_session"
 
 
 def test_session_of_the_page_proves_a_node_by_its_certificate(transport, tmp_path, monkeypatch):
-    """docs/deployment.md: the paths alone are replaced."""
+    """docs/cluster/deployment.md: the paths alone are replaced."""
     module, setting = blocks(
-        "docs/deployment.md", "Client certificates, or a proxy, between the nodes", "python"
+        "docs/cluster/deployment.md", "Client certificates, or a proxy, between the nodes", "python"
     )
     a, b = (make_certificate(tmp_path / f"{name}.pem", name) for name in "ab")
     for name, path in {"ca.pem": b, "a.example.com.pem": a, "a.example.com.key": a}.items():

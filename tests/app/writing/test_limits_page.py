@@ -1,4 +1,4 @@
-"""The examples of docs/limits.md about changes have the results that it gives. Its advice works."""
+"""The examples of limits.md about changes have the results that it gives. Its advice works."""
 
 from __future__ import annotations
 

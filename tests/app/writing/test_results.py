@@ -188,7 +188,7 @@ def test_no_method_of_a_context_can_hide_a_setting():
     assert methods <= RESERVED_NAMES
 
 
-# -- nothing to change, as docs/interfaces.md has it
+# -- nothing to change, as docs/reference/interfaces.md has it
 
 
 def test_each_interface_has_its_own_answer_if_nothing_differs(admin_client, tmp_path):

@@ -197,7 +197,7 @@ def test_nobody_counts_as_a_voter_who_is_none_or_was_not_asked(server, peer):
 
 
 def test_anyone_with_the_shared_secret_can_speak_as_any_member(server, peer):
-    """What docs/security.md says that it does not protect from: c has sent none of this."""
+    """What docs/cluster/security.md says that it does not protect from: c has sent none of this."""
     term, node = term_of(server) + 1, server.tables()["raft_config_node"][0]
     last, last_term = node["last_log_index"], node["last_log_term"]
     impostor = Peer(server, "c", secrets=[SECRET])  # all that a knows, too
@@ -397,7 +397,7 @@ SLOW = {
 @pytest.mark.usefixtures("unharmed")
 @pytest.mark.parametrize("what", SLOW)
 def test_connections_that_hang_hold_up_nobody_while_a_thread_is_left(server, peer, what):
-    """More of them than threads do, for some seconds each: see docs/security.md."""
+    """More of them than threads do, for some seconds each: see docs/cluster/security.md."""
     with ExitStack() as stack:
         for _ in range(THREADS - 2):
             connection = stack.enter_context(server.connect())
@@ -421,7 +421,7 @@ FLOOD_SECONDS = 5.0
 
 @pytest.mark.long
 def test_a_member_that_floods_takes_no_memory_and_silences_no_other(server, peer):
-    """As much as it can on all threads but one; no limit is set, see docs/security.md."""
+    """As much as it can on all threads but one; no limit is set, see docs/cluster/security.md."""
     server.restart()
     term = term_of(server)
     peer.say(heartbeat(term))

@@ -1,1 +1,1 @@
-"""The guard of a roll-out on simulated sites: the table of docs/reliability.md."""
+"""The guard of a roll-out on simulated sites: the table of docs/design/reliability.md."""

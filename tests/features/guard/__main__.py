@@ -1,4 +1,4 @@
-"""Print the tables of docs/reliability.md: `python -m tests.features.guard`."""
+"""Print the tables of docs/design/reliability.md: `python -m tests.features.guard`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The first runs of each cell of the table in docs/reliability.md."""
+"""The first runs of each cell of the table in docs/design/reliability.md."""
 
 from __future__ import annotations
 

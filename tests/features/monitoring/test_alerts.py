@@ -37,7 +37,7 @@ def site(set_raft_config, tmp_path):
 def test_rules_are_valid_and_each_is_in_the_manual():
     promtool("check", "rules", RULES)
     (group,) = yaml.safe_load(RULES.read_text())["groups"]
-    page = (RULES.parents[1] / "docs/monitoring.md").read_text()
+    page = (RULES.parents[1] / "docs/cluster/monitoring.md").read_text()
     listed = re.findall(r"^\| `(RaftConfig\w+)`", page, re.MULTILINE)
     assert listed == [rule["alert"] for rule in group["rules"]]
 

@@ -215,7 +215,7 @@ def test_every_panel_of_the_dashboard_has_a_title_a_place_and_a_query():
 
 
 def test_documented_metrics_are_those_that_exist():
-    page = (ROOT / "docs" / "metrics.md").read_text(encoding="utf-8")
+    page = (ROOT / "docs/reference/metrics.md").read_text(encoding="utf-8")
     exported = set(re.findall(r"\braft_config_\w+", page))
     known = names() | {re.sub(r"_(bucket|count|sum)$", "", name) for name in names()}
     assert exported - known == set()

@@ -157,7 +157,7 @@ def test_help_of_the_command_names_the_folder_of_the_manual(monkeypatch):
     monkeypatch.setenv("COLUMNS", "20")
     parser = load_command_class("raft_config", "raft_config").create_parser("manage.py", "")
     folder = parser.format_help().splitlines()[-1].removeprefix("The manual is in ")
-    assert Path(folder, "using.md").is_file()
+    assert Path(folder, "settings/using.md").is_file()
 
 
 @pytest.mark.parametrize("method", ["set", "get", *sorted(LATER_METHODS)])

@@ -1,4 +1,4 @@
-"""Every order of steps in the real Raft core, up to a bound. docs/reliability.md has the results.
+"""Every order of steps in the real Raft core, up to a bound. reliability.md has the results.
 
 Read the files in this order:
 

@@ -1,4 +1,4 @@
-"""The searches, and how far each of them goes. docs/reliability.md has their sizes."""
+"""The searches, and how far each of them goes. docs/design/reliability.md has their sizes."""
 
 from __future__ import annotations
 

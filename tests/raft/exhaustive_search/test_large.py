@@ -11,7 +11,7 @@ from .search import search
 
 pytestmark = pytest.mark.long
 
-PAGE = Path(__file__).resolve().parents[3] / "docs" / "reliability.md"
+PAGE = Path(__file__).resolve().parents[3] / "docs/design/reliability.md"
 LOST_ENTRY = "A leader lacks a committed entry"
 TWO_LEADERS = "Two leaders in term"
 

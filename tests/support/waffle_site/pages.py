@@ -1,4 +1,4 @@
-"""Each place where a site reads a flag, once with waffle and once as docs/waffle.md says.
+"""Each place where a site reads a flag, once with waffle and once as docs/start/waffle.md says.
 
 A request names the app and the flag in its query. Each response says "on" or "off", or has a status
 that does.

@@ -8,7 +8,7 @@ from ...support.demos import ROOT
 from .test_admin import LIST, fresh
 
 COST = re.compile(r"^\| (.+?) \| (\d+) \| (\d+) \|$", re.MULTILINE)
-"""A row of the table in docs/benchmarks.md: the job, page loads, clicks."""
+"""A row of the table in docs/design/benchmarks.md: the job, page loads, clicks."""
 
 
 class Counter:
@@ -93,5 +93,5 @@ def test_usual_jobs_cost_what_the_docs_say(person):
     ada.press("button", "Save")
     measured["Change three settings of three groups, in one save"] = ada.cost()
 
-    documented = COST.findall((ROOT / "docs" / "benchmarks.md").read_text(encoding="utf-8"))
+    documented = COST.findall((ROOT / "docs/design/benchmarks.md").read_text(encoding="utf-8"))
     assert measured == {job: (int(loads), int(clicks)) for job, loads, clicks in documented}

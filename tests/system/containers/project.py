@@ -1,4 +1,4 @@
-"""The project of docs/deployment.md and its image, with the views of the fault tests."""
+"""The project of docs/cluster/deployment.md and its image, with the views of the fault tests."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from tests.system.installed.site import ROOT, Site, blocks
 from . import base_image
 from .daemon import Docker
 
-PAGE = "docs/deployment.md"
+PAGE = "docs/cluster/deployment.md"
 (NODE_SETTINGS,) = blocks(PAGE, "Kubernetes and Compose", "python")
 (STATIC_SETTINGS,) = blocks(PAGE, "The image", "python")
 (BUILD,) = blocks(PAGE, "The image", "console")

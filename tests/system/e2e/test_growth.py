@@ -81,7 +81,7 @@ def test_nodes_are_restarted_one_after_the_other_without_a_failed_write(three: C
 
 
 def test_secret_is_rotated_node_by_node_without_a_failed_write() -> None:
-    """As docs/security.md says: each step on every node before the next one begins."""
+    """As docs/cluster/security.md says: each step on every node before the next one begins."""
     with growing(3, room=3) as nodes:
         old, new = nodes.cluster.secret, "another secret, as long as the first one"
         with Writer(nodes, "a") as writer:

@@ -1,4 +1,4 @@
-"""docs/one-database.md on a real PostgreSQL: `tests/postgres.sh pytest THIS_FILE`.
+"""docs/deploy/one-database.md on a real PostgreSQL: `tests/postgres.sh pytest THIS_FILE`.
 
 A container is a web server with a host name of its own and without a temporary folder.
 """
@@ -27,7 +27,7 @@ pytestmark = [
 ]
 
 INSTALL, REPLICAS, TENANTS, VALUE_OF_TENANT, PLAIN_MIGRATE = (
-    code for _, code in snippets("docs/one-database.md")
+    code for _, code in snippets("docs/deploy/one-database.md")
 )
 
 PATIENCE_SECONDS = 120

@@ -10,7 +10,7 @@ from .test_one_database import PLAIN_MIGRATE, TENANTS, VALUE_OF_TENANT, site  # 
 
 pytestmark = [pytest.mark.long, *test_one_database.pytestmark]
 
-(DROP_TABLES,) = blocks("docs/one-database.md", "django-tenants", "postgresql")
+(DROP_TABLES,) = blocks("docs/deploy/one-database.md", "django-tenants", "postgresql")
 
 MODELS = """
 from django_tenants.models import DomainMixin, TenantMixin

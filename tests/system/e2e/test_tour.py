@@ -1,4 +1,4 @@
-"""The roll-out of docs/demo.md, typed into a running demo."""
+"""The roll-out of docs/start/demo.md, typed into a running demo."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from ...support.demos import ROOT, demo_environment, run_demo
 @pytest.mark.e2e
 def test_rollout_of_the_manual_is_taken_back(demo):  # noqa: F811 - that fixture
     demo.wait_until_ready()
-    page = (ROOT / "docs/demo.md").read_text().replace("\\\n    ", "")
+    page = (ROOT / "docs/start/demo.md").read_text().replace("\\\n    ", "")
     start, shoppers = re.findall(r"^\$ .venv/bin/python -m demo_site (.*)", page, re.MULTILINE)
     assert BREAKING_ROLLOUT in start
     assert run_demo(demo.data_dir, *start.split()).returncode == 0

@@ -1,4 +1,4 @@
-"""docs/etcd.md runs as it stands, from top to bottom, on an etcd of the tests."""
+"""docs/cluster/etcd.md runs as it stands, from top to bottom, on an etcd of the tests."""
 
 import re
 from pathlib import Path
@@ -13,7 +13,7 @@ from .test_node import forget_everything
 
 pytestmark = needs_etcd
 
-PAGE = Path(__file__).resolve().parents[3] / "docs" / "etcd.md"
+PAGE = Path(__file__).resolve().parents[3] / "docs/cluster/etcd.md"
 BLOCK = re.compile(
     r"(?:^<!-- given: (.*?) -->\n)?^```(python|console)\n(.*?)^```", re.MULTILINE | re.DOTALL
 )

@@ -2,7 +2,7 @@
 
 A change is tried again under its request id, through another node, until its outcome is known or
 the client has lost patience; then it is recorded as unknown. 503 promises that nothing was
-changed (docs/api.md), and is believed: a history in which it was changed after all has no order.
+changed (api.md), and is believed: a history in which it was changed after all has no order.
 """
 
 from __future__ import annotations

@@ -17,7 +17,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 ADDRESSES = {"a": "192.0.2.1", "b": "192.0.2.2", "c": "192.0.2.3"}
-"""As in docs/three-servers.md."""
+"""As in docs/cluster/three-servers.md."""
 
 SWITCH = "switch"
 SWITCH_ADDRESS = "192.0.2.100"

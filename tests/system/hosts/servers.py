@@ -1,4 +1,4 @@
-"""The site of docs/three-servers.md on the three hosts: nginx with TLS, gunicorn and `raft_node`.
+"""The site of three-servers.md on the three hosts: nginx with TLS, gunicorn and `raft_node`.
 
 It is installed by the page's own commands, with addresses in place of the host names. Its project
 has the settings, state machines and views that the clients of tests/system/faults use.

@@ -1,4 +1,4 @@
-"""The nodes' certificate is renewed by the commands of docs/three-servers.md."""
+"""The nodes' certificate is renewed by the commands of docs/cluster/three-servers.md."""
 
 from __future__ import annotations
 

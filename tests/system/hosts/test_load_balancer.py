@@ -1,4 +1,4 @@
-"""HAProxy, configured as in docs/deployment.md, stands before three nodes that lose packets."""
+"""HAProxy, configured as in deployment.md, stands before three nodes that lose packets."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ pytestmark = [
 ]
 
 (CONFIGURATION,) = blocks(
-    "docs/deployment.md", "Keep visitors away from a node that is cut off", "text"
+    "docs/cluster/deployment.md", "Keep visitors away from a node that is cut off", "text"
 )
 
 

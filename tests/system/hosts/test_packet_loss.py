@@ -1,4 +1,4 @@
-"""The site of docs/three-servers.md loses packets. It is judged as in tests/system/faults."""
+"""The site of three-servers.md loses packets. It is judged as in tests/system/faults."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The machines of docs/three-servers.md: folders, each with its own root.
+"""The machines of docs/cluster/three-servers.md: folders, each with its own root.
 
 The page's own commands run on them. Programs that would change this system, or load from the
 network, have `STAND_INS`.
@@ -17,7 +17,7 @@ from pathlib import Path
 
 from .site import ROOT, Site, blocks, eventually, follow, stop
 
-PAGE = "docs/three-servers.md"
+PAGE = "docs/cluster/three-servers.md"
 HEADINGS = re.findall(r"^## (.+)$", (ROOT / PAGE).read_text(encoding="utf-8"), re.MULTILINE)
 _, SHORT, _, SETTINGS, FILES, SECRET, COPY, INSTALL, START, AGREE = HEADINGS[:10]
 VALUES, UPGRADE, RENEW, _ = HEADINGS[10:]

@@ -1,4 +1,4 @@
-"""docs/celery.md, run: three real nodes on a project's own beat, workers and Redis."""
+"""docs/cluster/celery.md, run: three real nodes on a project's own beat, workers and Redis."""
 
 from __future__ import annotations
 
@@ -36,12 +36,12 @@ pytestmark = [
     ),
 ]
 
-PAGE = "docs/celery.md"
+PAGE = "docs/cluster/celery.md"
 (SCHEDULE,) = blocks(PAGE, "Add the schedule", "python")
 WORKER, BEAT, DOCTOR = blocks(PAGE, "Start the workers and beat", "console")
 (WORKER_FOR_TICKS,) = blocks(PAGE, "What happens to your own tasks", "console")
 (GUARDED_TASK,) = blocks(PAGE, "A task that must not run on old values", "python")
-NODE_SETTINGS = blocks("docs/three-servers.md", "The short way", "python")[0]
+NODE_SETTINGS = blocks("docs/cluster/three-servers.md", "The short way", "python")[0]
 
 SETTINGS = """
 from raft_config import Setting

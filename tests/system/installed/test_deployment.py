@@ -1,4 +1,4 @@
-"""docs/deployment.md, run: a Procfile. See also test_examples.py and tests/system/containers."""
+"""deployment.md, run: a Procfile. See also test_examples.py and tests/system/containers."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from benchmarks.nodes import free_ports
 from .site import HOST, Site, answers, blocks, eventually
 from .test_quickstart import ALONE, URLS
 
-PAGE = "docs/deployment.md"
+PAGE = "docs/cluster/deployment.md"
 PROCFILE, OTHER_SERVER = blocks(PAGE, "A Procfile", "text")
 
 

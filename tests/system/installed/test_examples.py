@@ -29,8 +29,8 @@ from .test_quickstart import ALONE
 pytestmark = pytest.mark.long
 
 MANIFEST, COMPOSE = ROOT / "examples/kubernetes.yaml", ROOT / "examples/compose.yaml"
-(SETTINGS,) = blocks("docs/deployment.md", "Kubernetes and Compose", "python")
-(REJOIN,) = blocks("docs/deployment.md", "Kubernetes and Compose", "console")
+(SETTINGS,) = blocks("docs/cluster/deployment.md", "Kubernetes and Compose", "python")
+(REJOIN,) = blocks("docs/cluster/deployment.md", "Kubernetes and Compose", "console")
 SECRET = "s" * 32
 DNS_CACHE_SECONDS = 30
 """Of CoreDNS, as Kubernetes sets it up."""

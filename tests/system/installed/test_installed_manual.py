@@ -41,9 +41,9 @@ def test_links_between_the_pages_work(package):
 
 def test_each_page_that_the_code_or_the_guide_names_is_installed(package):
     code = "".join(path.read_text("utf-8") for path in package.rglob("*.py"))
-    names = re.findall(r"docs/([\w-]+\.md)", code)
-    names += re.findall(r"\| ([\w-]+\.md) \|", (package.parent / GUIDE).read_text("utf-8"))
-    assert {"using.md", "waffle.md"} <= set(names)
+    names = re.findall(r"docs/([\w/-]+\.md)", code)
+    names += re.findall(r"\| ([\w/-]+\.md) \|", (package.parent / GUIDE).read_text("utf-8"))
+    assert {"settings/using.md", "start/waffle.md"} <= set(names)
     assert [name for name in names if not (package / "docs" / name).exists()] == []
 
 

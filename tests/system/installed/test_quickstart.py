@@ -1,4 +1,4 @@
-"""docs/quickstart.md and the README, followed word for word in a project that Django made."""
+"""docs/start/quickstart.md and the README, followed word for word in a project that Django made."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from .site import HOST, Site, answers, blocks, eventually
 
 pytestmark = pytest.mark.long
 
-PAGE = "docs/quickstart.md"
+PAGE = "docs/start/quickstart.md"
 (ALONE,) = blocks(PAGE, "2. Declare settings", "python")
 STEPS = [
     *blocks(PAGE, "3. Create the tables", "console"),
@@ -59,7 +59,7 @@ def test_few_lines_of_the_readme_are_enough(site: Site) -> None:
     for_customer = "Up to 100 items\nGo to your basket\n"
     for_staff = "Up to 30 items\nPay in one step\n"
     assert site.shell(RENDER % template) == for_customer + for_staff
-    short_way = blocks("docs/three-servers.md", "The short way", "python")
+    short_way = blocks("docs/cluster/three-servers.md", "The short way", "python")
     assert blocks("README.md", "On three nodes", "python") == short_way[:1]
 
 

@@ -1,4 +1,4 @@
-"""docs/three-servers.md, followed word for word on three machines: folders, each with its own root.
+"""three-servers.md, followed word for word on three machines: folders, each with its own root.
 
 The page's own commands run, in its order. Of their words only hosts, ports and paths are replaced.
 """

@@ -20,7 +20,7 @@ from ..installed.site import HOST, PATIENCE_SECONDS, ROOT, blocks, eventually
 
 pytestmark = pytest.mark.long
 
-(QUICKSTART,) = blocks("docs/quickstart.md", "2. Declare settings", "python")
+(QUICKSTART,) = blocks("docs/start/quickstart.md", "2. Declare settings", "python")
 URLS = """
 import os
 from pathlib import Path

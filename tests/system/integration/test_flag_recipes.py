@@ -1,4 +1,4 @@
-"""A site that is made of the snippets of docs/flag-recipes.md does what the page says."""
+"""A site that is made of the snippets of docs/flags/flag-recipes.md does what the page says."""
 
 import inspect
 import re
@@ -21,7 +21,9 @@ from raft_config import Conditional, config, pytest_plugin, rollouts
 from ...support.project import ROOT
 from ...support.rollouts import Supervisor
 
-PAGE = (ROOT / "docs/flag-recipes.md").read_text().replace("\\\n", "")  # as a shell joins lines
+PAGE = (
+    (ROOT / "docs/flags/flag-recipes.md").read_text().replace("\\\n", "")
+)  # as a shell joins lines
 INTRODUCTION, ALL_ON, EXPORTED, OLD_VIEW, SALT, AB_TEST, WITH_ATTRIBUTES = PAGE.split("\n## ")
 CONTEXT, DEVICE, HOURS, DEPENDENCY, SEGMENT, LINK = WITH_ATTRIBUTES.split("\n### ")
 FILE = re.compile(r"^```python\n# (\S+)\.py\n(.*?)^```", re.MULTILINE | re.DOTALL)

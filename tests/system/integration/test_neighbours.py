@@ -300,7 +300,9 @@ def test_api_needs_the_second_factor_only_with_the_advice_of_its_page(project):
         "session: write watch ofrep public",
     ]
 
-    module, options = (code for _, code in snippets("docs/api.md") if "VerifiedSession" in code)
+    module, options = (
+        code for _, code in snippets("docs/reference/api.md") if "VerifiedSession" in code
+    )
     project.write("mysite/authentication.py", module)
     project.configure(OTP_SETTINGS + options)
     assert shell(project, TRY_EACH_LOGIN).splitlines() == [

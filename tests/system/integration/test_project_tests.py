@@ -215,7 +215,7 @@ def test_parallel_workers_that_are_not_forked_have_a_node_that_is_alone_too(clus
 @pytest.mark.long
 @pytest.mark.parametrize("cluster", ["etcd"], indirect=True)
 def test_pytest_runs_them_too_and_every_snippet_of_the_page_on_testing(cluster):
-    page = (ROOT / "docs/testing.md").read_text()
+    page = (ROOT / "docs/settings/testing.md").read_text()
     for number, code in enumerate(
         re.findall(r"^```python\n(.*?)^```", page, re.MULTILINE | re.DOTALL)
     ):

@@ -2,7 +2,7 @@
 
 A real node works, on SQLite and on PostgreSQL, below a shim that notes every write and flush; each
 cut makes a state that the disk may be in, opens the database there, and looks. `make power` does
-more of it; docs/reliability.md says how much was done.
+more of it; docs/design/reliability.md says how much was done.
 """
 
 import pytest

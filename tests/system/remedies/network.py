@@ -1,4 +1,4 @@
-"""Three nodes as docs/three-servers.md sets them up: each behind its own nginx, with TLS."""
+"""Three nodes as three-servers.md sets them up: each behind its own nginx, with TLS."""
 
 from __future__ import annotations
 
@@ -73,7 +73,7 @@ class Proxy:
         self.reload(("location / {", f"{line}\nlocation / {{"))
 
     def _write(self, *edits: tuple[str, str]) -> None:
-        (text,) = blocks("docs/three-servers.md", "2. Files for the servers", "nginx")
+        (text,) = blocks("docs/cluster/three-servers.md", "2. Files for the servers", "nginx")
         text = re.sub(r"/etc/shop/tls\.\w+", str(self.certificate), text)
         ports = ("listen 443", f"listen {HOST}:{self.port}"), (":8001", f":{self.node.port}")
         for old, new in (*ports, *edits):

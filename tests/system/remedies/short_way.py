@@ -1,4 +1,4 @@
-"""Machines that are set up in "the short way" of docs/three-servers.md, and a visitor of them."""
+"""Machines that are set up in "the short way" of three-servers.md, and a visitor of them."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from tests.system.installed.site import (
     eventually,
 )
 
-(FIVE_LINES,) = blocks("docs/three-servers.md", "The short way", "python")
+(FIVE_LINES,) = blocks("docs/cluster/three-servers.md", "The short way", "python")
 SECRET = "the-secret-of-all-machines-and-long-enough"
 DEFAULT = 20
 DECLARED = f"""
@@ -207,8 +207,8 @@ class Shop:
         )
 
     def commands(self, heading: str) -> list[str]:
-        """What a section of docs/operations.md says to type, with the URLs of these machines."""
-        text = (ROOT / "docs" / "operations.md").read_text("utf-8")
+        """What a section of operations.md says to type, with the URLs of these machines."""
+        text = (ROOT / "docs/cluster/operations.md").read_text("utf-8")
         section = text.partition(f"\n## {heading}\n")[2].partition("\n## ")[0]
         section = re.sub(r"http://(\w).test/raft", lambda url: self.machines[url[1]].url, section)
         return re.findall(r"(?:^\$ |`)manage\.py ([^`\n]+)", section, re.MULTILINE)

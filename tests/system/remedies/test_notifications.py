@@ -80,7 +80,7 @@ def test_message_waits_until_the_site_runs(alone, hook):
     assert hook.values == ["deployed"]
 
 
-@pytest.mark.follows("notify-muted", "A [notification](notifications.md) was not sent")
+@pytest.mark.follows("notify-muted", "A [notification](../editing/notifications.md) was not sent")
 def test_copy_is_silent_and_a_moved_database_sends(alone, hook, tmp_path):
     targets = f"RAFT_CONFIG['NOTIFY'] = [{hook.target!r}]"
     notify(alone, hook)

@@ -1,4 +1,4 @@
-"""Each procedure of docs/operations.md, typed from the page, while a visitor loads pages."""
+"""Each procedure of operations.md, typed from the page, while a visitor loads pages."""
 
 from __future__ import annotations
 
@@ -15,7 +15,9 @@ from .short_way import DRIVER, FIVE_LINES, SECRET, WEB, Machine, Shop
 
 pytestmark = REAL_NODES
 
-HEADINGS = re.findall(r"^## (.+)", (ROOT / "docs/operations.md").read_text("utf-8"), re.MULTILINE)
+HEADINGS = re.findall(
+    r"^## (.+)", (ROOT / "docs/cluster/operations.md").read_text("utf-8"), re.MULTILINE
+)
 RESTART, RESTORE, STAGING, MOVE, GROW, SHRINK, RETURN, REPLACE, ADD, RECOVER = HEADINGS
 """A new section needs a test here."""
 

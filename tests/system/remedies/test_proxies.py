@@ -124,7 +124,7 @@ def test_redirect_ends_once_django_knows_that_the_proxy_speaks_https(servers: Se
 
 def test_location_for_a_second_web_server_gets_the_messages(servers: Servers) -> None:
     """In place of that server, nginx answers with a status of its own."""
-    page = (ROOT / "docs/deployment.md").read_text()
+    page = (ROOT / "docs/cluster/deployment.md").read_text()
     (location,) = re.findall(r"`(location .*?/raft/rpc/)`", page)
     servers.proxies["c"].add(f"{location} {{ return 418; }}")
     see(servers, "a", "node-refuses", "status 418")

@@ -56,7 +56,7 @@ def test_rollout_waits_for_a_lost_node_and_is_taken_back_once_there_is_a_majorit
     assert [change["origin"] for change in changes] == ["guard", "cli", "rollout", "cli"]
 
 
-@pytest.mark.follows("A [roll-out](rollouts.md) cannot be started")
+@pytest.mark.follows("A [roll-out](../flags/rollouts.md) cannot be started")
 def test_single_node_takes_steps_and_takes_back_without_a_driver(alone: Cluster) -> None:
     alone.stop("a", processes.RAFT)
     assert "A step lasts from" in refusal(alone, "a", *ROLLOUT, "on", "--step", "staff", "soon")

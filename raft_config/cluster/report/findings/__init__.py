@@ -9,7 +9,7 @@ anything else; a text, which says what was found; and a remedy, which says what 
 a remedy is written as it is typed, after the node to type it on ("On node b: `manage.py ...`"):
 tests copy and run it.
 
-The string below each finding says what it means and what to avoid, for docs/messages.md
+The string below each finding says what it means and what to avoid, for docs/problems/messages.md
 (`tools.pages`).
 
 No remedy may cost the only copy of a setting. So none lets a node forget its database before the

@@ -49,7 +49,7 @@ DATABASE_DISK_FAILS: Final = error(
     stops_changes=True,
 )
 """SQLite says `disk I/O error`. Another node leads meanwhile, if there is one. If the disk is lost,
-[replace the node](operations.md#replace-a-dead-node).
+[replace the node](../cluster/operations.md#replace-a-dead-node).
 """
 DATABASE_LOCKED: Final = error(
     "database-locked",
@@ -98,8 +98,8 @@ DATABASE_WITHOUT_TABLES: Final = error(
 upgrade. On MySQL a table may also have got another engine or collation. If the node had settings
 before and has none now, this is another database: check `DATABASES` first. If `migrate` has nothing
 to do after you have removed the router, see
-[Return to the default database](operations.md#return-to-the-default-database). Do not run `migrate`
-as root.
+[Return to the default database](../cluster/operations.md#return-to-the-default-database). Do not
+run `migrate` as root.
 """
 DATABASE_DAMAGED: Final = error(
     "database-damaged",
@@ -142,8 +142,8 @@ VALUES_NOT_LOADED: Final = error(
         "connection for each process."
     ),
 )
-"""Reads use [a connection of their own](processes.md), outside any pool. It lacks a password that
-only a third-party pool or your own code gives to the site's connection.
+"""Reads use [a connection of their own](../deploy/processes.md), outside any pool. It lacks a
+password that only a third-party pool or your own code gives to the site's connection.
 """
 DATABASE_FAULTS: Final[Mapping[str, FindingType]] = {
     WriteFault.READ_ONLY: DATABASE_READ_ONLY,

@@ -90,7 +90,7 @@ BROKER_DOWN: Final = error(
         "`raft_node`, which needs no broker."
     ),
 )
-"""If [your own Celery](celery.md) drives this node, its ticks go through the broker."""
+"""If [your own Celery](../cluster/celery.md) drives this node, its ticks go through the broker."""
 NO_WORKER: Final = error(
     "no-worker",
     noop("No Celery worker uses the queue %(queue)s; %(waiting)d ticks are waiting."),

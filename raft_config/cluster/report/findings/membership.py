@@ -109,8 +109,9 @@ COPY: Final = error(
     ),
     stops_changes=True,
 )
-"""A dump was restored elsewhere: see [copies](operations.md#staging-and-developers-copies).
-Do not give it the secret of the original, and do not remove the node from the original's cluster.
+"""A dump was restored elsewhere: see
+[copies](../cluster/operations.md#staging-and-developers-copies). Do not give it the secret of the
+original, and do not remove the node from the original's cluster.
 """
 MAY_BE_A_COPY: Final = error(
     "may-be-a-copy",

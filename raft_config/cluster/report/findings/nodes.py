@@ -208,8 +208,9 @@ CERTIFICATE_EXPIRES: Final = warning(
     noop("Renew the certificate of %(url)s, and reload the server that presents it."),
 )
 """`raft_doctor` warns two weeks ahead. Once it has expired, no other node sends messages to that
-one. A self-signed certificate is [renewed in three rounds](three-servers.md#renew-the-certificate).
-Do not wait if the nodes share a certificate: all changes would stop at once.
+one. A self-signed certificate is
+[renewed in three rounds](../cluster/three-servers.md#renew-the-certificate). Do not wait if the
+nodes share a certificate: all changes would stop at once.
 """
 
 # -- clocks

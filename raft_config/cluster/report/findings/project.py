@@ -66,8 +66,8 @@ MISSING_NAMES: Final = warning(
     noop("%(name)s may not reach the visitors that it is meant for. %(problem)s"),
     noop("Correct or remove these names on the setting's page, or create what they name."),
 )
-"""[Rules](conditions.md#conditions) use names, so renaming a group, a user or an attribute takes
-the value from them. Do not remove a name that exists on another node of the cluster.
+"""[Rules](../flags/conditions.md#conditions) use names, so renaming a group, a user or an attribute
+takes the value from them. Do not remove a name that exists on another node of the cluster.
 """
 NAMES_NOT_CHECKED: Final = replace(
     MISSING_NAMES,
@@ -82,8 +82,8 @@ PERMISSION_WITHOUT_GROUP: Final = warning(
         "name. Then revoke these."
     ),
 )
-"""A [permission](permissions.md) is named after its group of settings, so the editors of a renamed
-group get a 403. Do not revoke the old one while you may still roll back.
+"""A [permission](../editing/permissions.md) is named after its group of settings, so the editors of
+a renamed group get a 403. Do not revoke the old one while you may still roll back.
 """
 PERMISSIONS_NOT_CHECKED: Final = ok(
     "permissions-not-checked",
@@ -153,9 +153,9 @@ NOTIFY_MUTED: Final = error(
         "--unmute`. Otherwise remove NOTIFY from its settings."
     ),
 )
-"""The database [came from another site](notifications.md#tests-copies-and-restores), or it was
-moved while the site's own settings were changed. Do not unmute staging while it has the targets of
-production.
+"""The database [came from another site](../editing/notifications.md#tests-copies-and-restores), or
+it was moved while the site's own settings were changed. Do not unmute staging while it has the
+targets of production.
 """
 NOTIFY_NEEDS_UPGRADE: Final = warning(
     "notify-needs-upgrade",
@@ -197,8 +197,8 @@ ROLLOUT_WAITS: Final = warning(
         "`manage.py raft_config rollout %(name)s --next`"
     ),
 )
-"""The guard needs the counts of every node, and [evidence](guard.md#what-a-step-needs-to-pass)
-that the new value does no harm.
+"""The guard needs the counts of every node, and
+[evidence](../reference/guard.md#what-a-step-needs-to-pass) that the new value does no harm.
 """
 ROLLOUT_SEEMS_HARMFUL: Final = warning(
     "rollout-seems-harmful",
@@ -208,6 +208,6 @@ ROLLOUT_SEEMS_HARMFUL: Final = warning(
         "%(name)s --take-back`"
     ),
 )
-"""The new value [makes a difference](rollouts.md#the-guard) that the guard cannot judge, and some
-visitors still get it.
+"""The new value [makes a difference](../flags/rollouts.md#the-guard) that the guard cannot judge,
+and some visitors still get it.
 """

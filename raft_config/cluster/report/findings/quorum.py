@@ -125,8 +125,8 @@ MOVE_UNFINISHED: Final = error(
     ),
     stops_changes=True,
 )
-"""Pages keep showing the last values. See [the steps of a move](etcd.md#move-to-etcd), and how to
-cancel one. Do not run `raft_recover`, and do not remove a member.
+"""Pages keep showing the last values. See [the steps of a move](../cluster/etcd.md#move-to-etcd),
+and how to cancel one. Do not run `raft_recover`, and do not remove a member.
 """
 
 LEADER: Final = ok("leader", noop("Node %(leader)s leads term %(term)d."))

@@ -1,1 +1,1 @@
-"""A project whose own Celery drives its nodes, as `docs/celery.md` says."""
+"""A project whose own Celery drives its nodes, as `docs/cluster/celery.md` says."""
