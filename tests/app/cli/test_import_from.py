@@ -23,7 +23,7 @@ from raft_config.checks import old_values
 from raft_config.checks.old_values import imported_names
 from raft_config.conf import problems
 from raft_config.exceptions import OutcomeUnknownError, UnavailableError
-from raft_config.management.cli import constance_table, copied_values, import_after_migrate
+from raft_config.management.cli.moving import constance_table, copied_values, import_after_migrate
 from raft_config.management.commands import import_constance
 from raft_config.models import Change, LogEntry, Node
 from raft_config.writing.sending import delivery

@@ -10,7 +10,8 @@ import pytest
 import time_machine
 
 from raft_config import Conditional, config, schema
-from raft_config.checks import check_declarations, project_files
+from raft_config.checks import check_declarations
+from raft_config.checks.source import project_files
 from raft_config.schema import Setting, Settings
 from raft_config.schema.declarative import registry
 
