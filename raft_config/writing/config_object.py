@@ -9,9 +9,6 @@ from __future__ import annotations
 import time
 from collections.abc import Iterable, Mapping
 from datetime import datetime
-from functools import cache
-from importlib import import_module
-from types import ModuleType
 from typing import TYPE_CHECKING, Any, Final
 
 from asgiref.sync import sync_to_async
@@ -72,7 +69,9 @@ class DeclaredConfig(Reader):
         **options: Unpack[ValueOptions],
     ) -> int:
         """Change one setting, if it was last set at `expected_index` (0: not set at all)."""
-        _check_options("set", options, "ValueOptions", tolerated=["reset"])
+        from .answering.options import ValueOptions, check_options
+
+        check_options("config.set", options, ValueOptions, tolerated=["reset"])
         expected: dict[str, Any] = {} if expected_index is None else {name: expected_index}
         return self.update({name: value}, expected=expected, **options)
 
@@ -96,7 +95,9 @@ class DeclaredConfig(Reader):
 
         `expected` has the expected index of each setting, by name.
         """
-        answer = _module(".proposals").propose(
+        from . import proposals
+
+        answer = proposals.propose(
             dict(values),  # also accepts pairs, like dict.update()
             reset=reset,
             expected=expected,
@@ -109,7 +110,7 @@ class DeclaredConfig(Reader):
             expires_at=expires_at,
             timeout_seconds=timeout_seconds,
         )
-        return int(answer.index)
+        return answer.index
 
     def reset(
         self,
@@ -118,8 +119,10 @@ class DeclaredConfig(Reader):
         **options: Unpack[ResetOptions],
     ) -> int:
         """Return to the declared defaults, even if a later release changes them."""
-        _check_options("reset", options, "ResetOptions", tolerated=["expires_at"])
-        expected = _module(".answering.options").expected_indexes(
+        from .answering.options import ResetOptions, check_options, expected_indexes
+
+        check_options("config.reset", options, ResetOptions, tolerated=["expires_at"])
+        expected = expected_indexes(
             "config.reset", names, expected, options.pop("expected_index", None)
         )
         return self.update({}, reset=names, expected=expected, **options)
@@ -130,21 +133,30 @@ class DeclaredConfig(Reader):
         A flag is false meanwhile; another setting has its value for everybody else. Several
         settings are switched off in one change: all of them, or none.
         """
-        _check_options("switch_off", options, "SettingOptions", tolerated=_TIMES)
-        return int(_module(".proposals").switch((name, *more_names), options, off=True))
+        from . import proposals
+        from .answering.options import SettingOptions, check_options
+
+        check_options("config.switch_off", options, SettingOptions, tolerated=_TIMES)
+        return proposals.switch((name, *more_names), options, off=True)
 
     def _resume(self, name: str, *more_names: str, **options: Unpack[SettingOptions]) -> int:
         """End a `switch_off`: the same visitors get the same values again."""
-        _check_options("resume", options, "SettingOptions", tolerated=_TIMES)
-        return int(_module(".proposals").switch((name, *more_names), options, off=False))
+        from . import proposals
+        from .answering.options import SettingOptions, check_options
+
+        check_options("config.resume", options, SettingOptions, tolerated=_TIMES)
+        return proposals.switch((name, *more_names), options, off=False)
 
     @hides_secrets
     def compare_and_set(
         self, name: str, old_value: Any, new_value: Any, **options: Unpack[ValueOptions]
     ) -> bool:
         """Change a setting if its latest value is `old_value`; return whether it was."""
-        _check_options("compare_and_set", options, "ValueOptions")
-        return bool(_module(".proposals").compare_and_set(name, old_value, new_value, options))
+        from . import proposals
+        from .answering.options import ValueOptions, check_options
+
+        check_options("config.compare_and_set", options, ValueOptions)
+        return proposals.compare_and_set(name, old_value, new_value, options)
 
     def _revert(
         self, index: int | Answer, *, force: bool = False, **options: Unpack[Options]
@@ -154,9 +166,11 @@ class DeclaredConfig(Reader):
         If one of its settings was changed again since, this raises ConflictError, unless `force` is
         true. A change that was only scheduled is cancelled. Raises HistoryUnavailableError.
         """
-        _check_options("revert", options, "Options")
-        new_index: int | None = _module(".undo_from_python").revert(index, options, force=force)
-        return new_index
+        from . import undo_from_python
+        from .answering.options import Options, check_options
+
+        check_options("config.revert", options, Options)
+        return undo_from_python.revert(index, options, force=force)
 
     def _restore(
         self, index: int | Answer, *, names: Iterable[str] | None = None, **options: Unpack[Options]
@@ -166,9 +180,11 @@ class DeclaredConfig(Reader):
         Return the new index, or None if nothing had to change. Scheduled changes are not cancelled.
         Raises HistoryUnavailableError.
         """
-        _check_options("restore", options, "Options")
-        new_index: int | None = _module(".undo_from_python").restore(index, options, names=names)
-        return new_index
+        from . import undo_from_python
+        from .answering.options import Options, check_options
+
+        check_options("config.restore", options, Options)
+        return undo_from_python.restore(index, options, names=names)
 
     def _explain(self, name: str, request: HttpRequest | None = None, **known: Any) -> Explanation:
         """Which value a visitor gets, and why: `config.explain("BETA", user=user)`.
@@ -176,7 +192,7 @@ class DeclaredConfig(Reader):
         The visitor is given as for `context`. Without one, it explains what `config.NAME` returns
         at this place in the code. Raises KeyError.
         """
-        from ..live.explanation import explain_read  # noqa: PLC0415 - few processes need it
+        from ..live.explanation import explain_read
 
         if request is None and not known:
             return explain_read(name)
@@ -204,7 +220,9 @@ class DeclaredConfig(Reader):
         if self.is_overlaid(name) or name not in self:  # `self[name]` raises KeyError
             return self[name]
         if consistency == "linearizable":
-            index = max(index or 0, _module(".sending.delivery").read_index(timeout_seconds))
+            from .sending.delivery import read_index
+
+            index = max(index or 0, read_index(timeout_seconds))
         if index is None:
             return self[name]
         wait_until_applied(index, timeout_seconds, begun_at=begun_at)
@@ -213,9 +231,9 @@ class DeclaredConfig(Reader):
     @property
     def meta(self) -> Meta:
         """How current the values are; one query. Without the database no leader is known."""
-        from ..core.state import Follower  # noqa: PLC0415 - pages that only read need no Raft
-        from ..live.meta import Meta  # noqa: PLC0415
-        from ..node.node import get_node  # noqa: PLC0415
+        from ..core.state import Follower
+        from ..live.meta import Meta
+        from ..node.node import get_node
 
         node = get_node()
         loaded = latest()
@@ -236,23 +254,27 @@ class DeclaredConfig(Reader):
 
         @hides_secrets
         def __setattr__(self, name: str, value: Any) -> None:
+            from ..live import assignments
+
             if name not in self:
                 raise _not_a_setting(name)
             if is_called_by_mock():
-                _module("..live.assignments").patch(name, value)
+                assignments.patch(name, value)
                 return
             if assignments_end_with_test():
-                is_assigned = _module("..live.assignments").assign(name, value)
+                is_assigned = assignments.assign(name, value)
                 if is_assigned:
                     return
             self.update({name: value})
 
         def __delattr__(self, name: str) -> None:
+            from ..live import assignments
+
             if name not in self:
                 raise _not_a_setting(name)
             if not is_called_by_mock():
                 raise AttributeError(f"A setting cannot be deleted: use config.reset({name!r}).")
-            _module("..live.assignments").unpatch(name)
+            assignments.unpatch(name)
 
         @hides_secrets
         def __setitem__(self, name: str, value: Any) -> None:
@@ -272,7 +294,9 @@ class DeclaredConfig(Reader):
         expected_index: int | Answer | None = None,
         **options: Unpack[ValueOptions],
     ) -> int:
-        _check_options("aset", options, "ValueOptions", tolerated=["reset"])
+        from .answering.options import ValueOptions, check_options
+
+        check_options("config.aset", options, ValueOptions, tolerated=["reset"])
         return await sync_to_async(self.set)(name, value, expected_index=expected_index, **options)
 
     @hides_secrets
@@ -285,7 +309,9 @@ class DeclaredConfig(Reader):
         expected_index: int | Answer | None = None,
         **options: Unpack[ValueOptions],
     ) -> int:
-        _check_options("aupdate", options, "ValueOptions")
+        from .answering.options import ValueOptions, check_options
+
+        check_options("config.aupdate", options, ValueOptions)
         return await sync_to_async(self.update)(
             values, reset=reset, expected=expected, expected_index=expected_index, **options
         )
@@ -296,14 +322,18 @@ class DeclaredConfig(Reader):
         expected: Mapping[str, int] | None = None,
         **options: Unpack[ResetOptions],
     ) -> int:
-        _check_options("areset", options, "ResetOptions", tolerated=["expires_at"])
+        from .answering.options import ResetOptions, check_options
+
+        check_options("config.areset", options, ResetOptions, tolerated=["expires_at"])
         return await sync_to_async(self.reset)(*names, expected=expected, **options)
 
     @hides_secrets
     async def acompare_and_set(
         self, name: str, old_value: Any, new_value: Any, **options: Unpack[ValueOptions]
     ) -> bool:
-        _check_options("acompare_and_set", options, "ValueOptions")
+        from .answering.options import ValueOptions, check_options
+
+        check_options("config.acompare_and_set", options, ValueOptions)
         return await sync_to_async(self.compare_and_set)(name, old_value, new_value, **options)
 
     async def aread(self, name: str, **options: Any) -> Any:
@@ -312,23 +342,31 @@ class DeclaredConfig(Reader):
     async def _aswitch_off(
         self, name: str, *more_names: str, **options: Unpack[SettingOptions]
     ) -> int:
-        _check_options("aswitch_off", options, "SettingOptions", tolerated=_TIMES)
+        from .answering.options import SettingOptions, check_options
+
+        check_options("config.aswitch_off", options, SettingOptions, tolerated=_TIMES)
         return await sync_to_async(self._switch_off)(name, *more_names, **options)
 
     async def _aresume(self, name: str, *more_names: str, **options: Unpack[SettingOptions]) -> int:
-        _check_options("aresume", options, "SettingOptions", tolerated=_TIMES)
+        from .answering.options import SettingOptions, check_options
+
+        check_options("config.aresume", options, SettingOptions, tolerated=_TIMES)
         return await sync_to_async(self._resume)(name, *more_names, **options)
 
     async def _arevert(
         self, index: int | Answer, *, force: bool = False, **options: Unpack[Options]
     ) -> int | None:
-        _check_options("arevert", options, "Options")
+        from .answering.options import Options, check_options
+
+        check_options("config.arevert", options, Options)
         return await sync_to_async(self._revert)(index, force=force, **options)
 
     async def _arestore(
         self, index: int | Answer, *, names: Iterable[str] | None = None, **options: Unpack[Options]
     ) -> int | None:
-        _check_options("arestore", options, "Options")
+        from .answering.options import Options, check_options
+
+        check_options("config.arestore", options, Options)
         return await sync_to_async(self._restore)(index, names=names, **options)
 
     async def _aexplain(
@@ -380,7 +418,7 @@ def wait_until_applied(
 
     The timeout starts at `begun_at`, a `time.monotonic()` value, or now if that is not given.
     """
-    from ..node.node import get_node  # noqa: PLC0415 - pages that only read need no peers
+    from ..node.node import get_node
 
     node = get_node()
     if version_file_of(node.config).version() == index and reads_reflect(index):
@@ -402,20 +440,6 @@ def _not_a_setting(name: str) -> AttributeError:
         f'write mock.patch.object(type(config), "{name}").'
     )
     return AttributeError(problem, name=None)
-
-
-def _check_options(
-    method: str, options: Iterable[str], allowed: str, tolerated: Iterable[str] = ()
-) -> None:
-    """`check_options`, with the name of its class: that module is loaded with the first write."""
-    module = _module(".answering.options")
-    module.check_options(f"config.{method}", options, getattr(module, allowed), tolerated)
-
-
-@cache
-def _module(name: str) -> ModuleType:
-    """Import a module on first use, so that a process that only reads never loads it."""
-    return import_module(name, __package__)
 
 
 for _write in (Config.set, Config.update, Config.reset, Config.compare_and_set, Config.areset):

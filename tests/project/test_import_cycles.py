@@ -15,7 +15,6 @@ import pytest
 import raft_config
 
 DOTTED = re.compile(r"raft_config(\.\w+)+")
-IMPORTING_FUNCTIONS = ("import_module", "_module")
 
 
 def runtime_nodes(node):
@@ -45,7 +44,7 @@ def used_paths(tree, package):
             yield f"{imported[node.value.id]}.{node.attr}"
         elif isinstance(node, ast.Constant) and DOTTED.fullmatch(str(node.value)):
             yield node.value
-        elif isinstance(node, ast.Call) and getattr(node.func, "id", "") in IMPORTING_FUNCTIONS:
+        elif isinstance(node, ast.Call) and getattr(node.func, "id", "") == "import_module":
             constants = (
                 argument for argument in node.args[:1] if isinstance(argument, ast.Constant)
             )

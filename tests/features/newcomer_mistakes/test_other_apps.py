@@ -53,7 +53,14 @@ def test_override_works_with_a_wrong_configuration(caplog):
 
 @pytest.mark.parametrize(
     ("sender", "count"),
-    [(config, 1), (type(config), 1), ("MAX_ITEMS", 1), (None, 0), (Watcher, 0)],
+    [
+        (config, 1),
+        (type(config), 1),
+        ("MAX_ITEMS", 1),
+        (None, 0),
+        (Watcher, 0),
+        (type("Watcher", (), {}), 1),
+    ],
     ids=["config", "class", "name", "none", "real sender"],
 )
 def test_receiver_that_would_never_be_called_is_named_once(sender, count, caplog):
