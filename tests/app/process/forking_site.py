@@ -9,9 +9,9 @@ from contextlib import suppress
 from itertools import count
 from pathlib import Path
 
-import billiard
 import django
 from celery import Celery
+from celery.concurrency.asynpool import AsynPool
 from django.apps import apps
 from django.db import connections, transaction
 
@@ -20,9 +20,7 @@ from raft_config import config
 django.setup()
 Group = apps.get_model("auth.Group")
 
-app = Celery(broker="memory://")
-app.conf.broker_transport_options = {"polling_interval": 0.01}
-app.conf.worker_prefetch_multiplier = 0
+app = Celery()
 
 PARENT_PID = os.getpid()
 is_receiving = threading.Event()
@@ -60,10 +58,15 @@ def save_rows(number):
     Group.objects.create(name=f"row {number}")
     time.sleep(0.005)  # the parent may close its connection, which would remove the WAL
     Group.objects.create(name=f"row {number} again")
+    report("saved")
 
 
 @app.task(name="stop_worker")
-def stop_worker():
+def stop_worker(times):
+    """Wait for the other tasks first: a worker that stops leaves those that it has not begun."""
+    deadline = time.monotonic() + 120
+    while Path("events").read_text().count("saved") < times and time.monotonic() < deadline:
+        time.sleep(0.1)
     os.kill(PARENT_PID, signal.SIGTERM)
 
 
@@ -92,21 +95,17 @@ def fork(times):
         os.waitpid(child, 0)
 
 
-def celery(times):
+def celery(times, redis_port):
+    # With the broker memory://, Celery forks from a second thread. A child then sometimes inherits
+    # the lock of that broker's queue, and hangs.
+    app.conf.broker_url = f"redis://127.0.0.1:{redis_port}/0"
+    # The pool would replace its ended children only every five seconds.
+    AsynPool.timers = property(lambda pool: {pool.maintain_pool: 0.05})
     for number in range(times):
         save_rows.delay(number)
-    stop_worker.delay()
+    stop_worker.delay(times)
     start_receiving()
-    exit_code = 0
-    try:
-        app.worker_main(["worker", "--concurrency", "8", "--max-tasks-per-child", "1"])
-    except SystemExit as ended:
-        exit_code = ended.code or 0
-    # Skip the exit handler of Celery's pool. It takes the lock of the task queue, and waits for
-    # ever if a child has ended with that lock.
-    for child in billiard.active_children():
-        child.terminate()
-    os._exit(exit_code)
+    app.worker_main(["worker", "--concurrency", "8", "--max-tasks-per-child", "1"])
 
 
 def main():
