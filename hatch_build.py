@@ -50,7 +50,7 @@ class ReleaseMetadata(MetadataHookInterface):
             text = re.sub(FROM_A_CHECKOUT, r"pip install raft-config        \1", text)
             metadata["urls"] = {
                 "Source": home,
-                "Documentation": f"{pages}/README.md#documentation",
+                "Documentation": f"{pages}/docs/README.md",
                 "Changelog": f"{pages}/CHANGELOG.md",
             }
         metadata["readme"] = {"content-type": "text/markdown", "text": text}

@@ -28,7 +28,6 @@ from raft_config.schema.declarative import registry as classes
 from raft_config.schema.kinds import BUILTIN
 from raft_config.signals import config_changed
 from tools.public_names import PAGES as REFERENCE_PAGES
-from tools.site import UNLISTED_PAGES
 
 from ..app.cli.conftest import Stdin
 from ..app.cli.test_pages import Shell, require_same
@@ -346,12 +345,6 @@ def test_files_that_a_page_names_exist(page: str) -> None:
     named = SOURCE.findall(FENCED.sub("", (ROOT / page).read_text()))
     places = (ROOT, ROOT / "raft_config")
     assert [path for path in named if not any((place / path).exists() for place in places)] == []
-
-
-def test_readme_leads_to_every_page_except_the_unlisted_ones() -> None:
-    readme = (ROOT / "README.md").read_text()
-    missing = [Path(page).name for page in PAGES_OF_DOCS if f"({page})" not in readme]
-    assert missing == sorted(UNLISTED_PAGES)
 
 
 def test_option_with_a_meaning_of_its_own_is_listed_with_its_command() -> None:

@@ -12,7 +12,7 @@ from raft_config import __version__
 from raft_config.api.urls import urlpatterns
 from raft_config.management.commands.raft_config import ACTIONS
 from tools.public_names import listed_entries, reference_text
-from tools.site import UNLISTED_PAGES, navigation
+from tools.site import navigation
 
 from .test_docs import PAGES_OF_DOCS, ROOT, snippets
 
@@ -99,10 +99,16 @@ def test_examples_import_only_public_names():
 def first_part():
     """The text of each guide for a reader with one database: the groups before the cluster's."""
     groups = navigation()
-    titles = takewhile(lambda title: title != "Build a cluster", groups)
+    titles = takewhile(lambda title: title != "Cluster", groups)
     pages = {page for title in titles for page in groups[title]}
-    assert {"quickstart.md", "removing.md"} <= pages
-    also_about_clusters = {"comparison.md", "databases.md", "demo.md", "side-effects.md"}
+    assert {"start/quickstart.md", "deploy/removing.md"} <= pages
+    also_about_clusters = {
+        "start/comparison.md",
+        "start/demo.md",
+        "deploy/databases.md",
+        "deploy/side-effects.md",
+        "deploy/upgrading-a-checkout.md",
+    }
     return {page: (ROOT / "docs" / page).read_text() for page in pages - also_about_clusters}
 
 
@@ -131,8 +137,9 @@ def test_changelog_has_an_entry_for_this_version():
     assert versions[0] == __version__
 
 
-@pytest.mark.parametrize("unlisted", UNLISTED_PAGES)
-def test_page_outside_the_navigation_is_linked_once(unlisted):
-    pages = [*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md")]
-    links = re.findall(rf"{unlisted}[#)]", "".join(page.read_text() for page in pages))
-    assert len(links) == 1
+def test_index_lists_each_page_once_under_the_name_of_its_folder():
+    listed = []
+    for title, pages in navigation().items():
+        listed += [(title.lower(), page) for page in pages if not page.startswith("../")]
+    pages = [page.removeprefix("docs/") for page in PAGES_OF_DOCS if page != "docs/README.md"]
+    assert sorted(listed) == [(page.partition("/")[0], page) for page in pages]

@@ -8,62 +8,66 @@ import pytest
 
 from tools.site import ROOT, ROOT_PAGES, build, navigation
 
-README = """# A project
+INDEX = """# The manual
 
-| to | read |
+| page | what it answers |
 |---|---|
-| compare | [a table that is not the navigation](docs/guide.md) |
+| [Guide](start/guide.md) | This table is not the navigation. |
 
-## Documentation
+## Begin
 
-| to | read |
+| page | what it answers |
 |---|---|
-| begin | [guide](docs/guide.md), [changelog](CHANGELOG.md) |
-| look up | [a section](docs/guide.md#a-section), [help](CONTRIBUTING.md), [report](SECURITY.md) |
+| [Guide](start/guide.md) | How do I begin? |
+| [Changelog](../CHANGELOG.md) | What is new? |
+
+## Look up
+
+| page | what it answers |
+|---|---|
+| [Contributing](../CONTRIBUTING.md) | What comes after [the guide](start/guide.md)? |
+| [Security](../SECURITY.md) | Whom do I tell? |
 """
-GUIDE = "# Guide\n\n## A section\n\n[Home](../README.md#documentation)\n"
+GUIDE = "# Guide\n\n[Home](../../README.md), [index](../README.md#look-up)\n"
 
 
 @pytest.fixture
 def root(tmp_path):
-    (tmp_path / "docs").mkdir()
+    (tmp_path / "docs/start").mkdir(parents=True)
     for name in ("conf.py", "site.css", "site.js"):
         shutil.copy(ROOT / "docs" / name, tmp_path / "docs")
     for name in ROOT_PAGES:
         (tmp_path / name).write_text(f"# {name}\n")
-    (tmp_path / "README.md").write_text(README)
-    (tmp_path / "docs/guide.md").write_text(GUIDE)
+    (tmp_path / "docs/README.md").write_text(INDEX)
+    (tmp_path / "docs/start/guide.md").write_text(GUIDE)
     return tmp_path
 
 
-def test_each_row_of_the_readme_is_a_group_of_whole_pages(root):
+def test_each_section_of_the_index_is_a_group_of_the_pages_in_its_first_column(root):
     assert navigation(root) == {
-        "Begin": ["guide.md", "changelog.md"],
-        "Look up": ["contributing.md", "reporting.md"],
+        "Begin": ["start/guide.md", "../CHANGELOG.md"],
+        "Look up": ["../CONTRIBUTING.md", "../SECURITY.md"],
     }
 
 
 @pytest.mark.long
-def test_site_has_the_pages_of_the_root_but_does_not_list_an_unlisted_page(root):
+def test_page_in_a_folder_leads_to_the_index_and_to_the_pages_of_the_root(root):
     pytest.importorskip("sphinx")
-    (root / "docs/deploy/upgrading-a-checkout.md").write_text("# For a few\n")
     assert build(root / "site", root) == 0
-    guide = (root / "site/guide.html").read_text()
-    assert 'href="index.html#documentation"' in guide
-    assert 'href="reporting.html"' in guide
-    assert "For a few" not in guide
-    assert "For a few" in (root / "site/upgrading-a-checkout.html").read_text()
+    guide = (root / "site/docs/start/guide.html").read_text()
+    assert 'href="../index.html#look-up"' in guide
+    assert 'href="../../SECURITY.html"' in guide
 
 
 @pytest.mark.long
 @pytest.mark.parametrize(
     ("page", "text"),
     [
-        ("docs/guide.md", f"{GUIDE}\n[A page](missing.md)"),
-        ("docs/guide.md", f"{GUIDE}\n[A heading here](#missing)"),
-        ("docs/guide.md", f"{GUIDE}\n![A picture](images/missing.png)"),
-        ("CHANGELOG.md", "# Changelog\n\n[A heading there](docs/guide.md#missing)"),
-        ("docs/missing.md", "# A page that the README does not list"),
+        ("docs/start/guide.md", f"{GUIDE}\n[A page](missing.md)"),
+        ("docs/start/guide.md", f"{GUIDE}\n[A heading here](#missing)"),
+        ("docs/start/guide.md", f"{GUIDE}\n![A picture](images/missing.png)"),
+        ("CHANGELOG.md", "# Changelog\n\n[A heading there](docs/start/guide.md#missing)"),
+        ("docs/start/missing.md", "# A page that the index does not list"),
     ],
     ids=["page", "own heading", "picture", "other heading", "navigation"],
 )

@@ -35,28 +35,28 @@ def test_every_page_fits_the_window_and_loads_only_files_of_the_site(chromium, s
     loaded = set()
     with chromium.new_page(viewport={"width": width, "height": 800}, offline=True) as page:
         page.on("request", lambda request: loaded.add(request.url))
-        for path in site.glob("*.html"):
+        for path in site.rglob("*.html"):
             page.goto(path.as_uri())
             if found := page.evaluate(TOO_WIDE):
-                too_wide[path.name] = found
+                too_wide[path.relative_to(site)] = found
     assert too_wide == {}
-    assert (site / "conditions.html").as_uri() in loaded
+    assert (site / "docs/flags/conditions.html").as_uri() in loaded
     assert [url for url in loaded if not url.startswith(site.as_uri())] == []
 
 
 def test_no_example_is_cut_off_or_garbled_on_a_desktop(chromium, site):
     unreadable = {}
     with chromium.new_page(viewport={"width": 1280, "height": 800}) as page:
-        for path in site.glob("*.html"):
+        for path in site.rglob("*.html"):
             page.goto(path.as_uri())
             if found := page.evaluate(CUT_OFF) + page.evaluate(GARBLED):
-                unreadable[path.name] = found
+                unreadable[path.relative_to(site)] = found
     assert unreadable == {}
 
 
 def test_cell_has_the_title_of_its_column_on_a_phone(chromium, site):
     with chromium.new_page(viewport={"width": 375, "height": 800}) as page:
-        page.goto((site / "cli.html").as_uri())
+        page.goto((site / "docs/reference/cli.html").as_uri())
         cell = page.locator("td", has=page.get_by_text("ask a second person", exact=True))
         title = cell.evaluate("cell => getComputedStyle(cell, '::before').content")
     assert title == '"what a script does"'
@@ -64,7 +64,7 @@ def test_cell_has_the_title_of_its_column_on_a_phone(chromium, site):
 
 def test_code_has_colours(chromium, site):
     with chromium.new_page() as page:
-        page.goto((site / "conditions.html").as_uri())
+        page.goto((site / "docs/flags/conditions.html").as_uri())
         block = page.locator(".highlight-python pre").first
         keyword = block.get_by_text("import", exact=True)
         assert keyword.evaluate(COLOUR) != block.evaluate(COLOUR)
@@ -72,7 +72,7 @@ def test_code_has_colours(chromium, site):
 
 def test_command_is_copied_without_its_prompt_and_its_output(chromium, site):
     with chromium.new_page(permissions=["clipboard-read", "clipboard-write"]) as page:
-        page.goto((site / "conditions.html").as_uri())
+        page.goto((site / "docs/flags/conditions.html").as_uri())
         block = page.locator(".highlight-console").first
         command, *output = block.locator("pre").inner_text().splitlines()
         block.locator(".copybtn").click()
@@ -83,7 +83,7 @@ def test_command_is_copied_without_its_prompt_and_its_output(chromium, site):
 
 def test_command_of_two_lines_is_copied_whole(chromium, site):
     with chromium.new_page(permissions=["clipboard-read", "clipboard-write"]) as page:
-        page.goto((site / "rollouts.html").as_uri())
+        page.goto((site / "docs/flags/rollouts.html").as_uri())
         block = page.locator(".highlight-console").first
         first, second, *_output = block.locator("pre").inner_text().splitlines()
         block.locator(".copybtn").click()
@@ -95,21 +95,21 @@ def test_command_of_two_lines_is_copied_whole(chromium, site):
 @pytest.mark.parametrize(
     ("words", "guide"),
     [
-        ("audit log", "history"),
-        ("audit trail", "history"),
-        ("rollback", "history"),
-        ("kill switch", "switch-off"),
-        ("A/B test", "flag-recipes"),
-        ("experiment", "flag-recipes"),
-        ("segment", "flag-recipes"),
-        ("allowlist", "flag-recipes"),
-        ("prerequisite", "flag-recipes"),
-        ("sticky", "flag-recipes"),
-        ("canary", "rollouts"),
-        ("gradual rollout", "rollouts"),
-        ("percentage rollout", "rollouts"),
-        ("targeting", "attributes"),
-        ("four-eyes", "approval"),
+        ("audit log", "docs/editing/history"),
+        ("audit trail", "docs/editing/history"),
+        ("rollback", "docs/editing/history"),
+        ("kill switch", "docs/flags/switch-off"),
+        ("A/B test", "docs/flags/flag-recipes"),
+        ("experiment", "docs/flags/flag-recipes"),
+        ("segment", "docs/flags/flag-recipes"),
+        ("allowlist", "docs/flags/flag-recipes"),
+        ("prerequisite", "docs/flags/flag-recipes"),
+        ("sticky", "docs/flags/flag-recipes"),
+        ("canary", "docs/flags/rollouts"),
+        ("gradual rollout", "docs/flags/rollouts"),
+        ("percentage rollout", "docs/flags/rollouts"),
+        ("targeting", "docs/flags/attributes"),
+        ("four-eyes", "docs/editing/approval"),
         ("feature toggle", "index"),
     ],
 )
@@ -128,4 +128,4 @@ def test_search_leads_to_a_page(chromium, site):
         page.get_by_placeholder("Search").fill("override_config")
         page.keyboard.press("Enter")
         page.locator("#search-results").get_by_text("Testing code that reads settings").click()
-        assert page.url.startswith((site / "testing.html").as_uri())
+        assert page.url.startswith((site / "docs/settings/testing.html").as_uri())
