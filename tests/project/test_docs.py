@@ -37,6 +37,7 @@ PAGES_OF_DOCS = [path.relative_to(ROOT).as_posix() for path in sorted(ROOT.glob(
 PAGES = ["docs/design/architecture.md"]
 PAGES_ABOUT_THE_PROJECT = [
     "docs/flags/attributes.md",
+    "docs/deploy/backups.md",
     "docs/settings/custom-types.md",
     "docs/settings/environment.md",
     "docs/settings/files.md",
@@ -68,9 +69,11 @@ RUN_BY_THEIR_OWN_TEST = {
     "docs/editing/notifications.md": ("app/notify/test_page.py", 3),
     "docs/deploy/one-database.md": ("system/e2e/test_one_database.py", 5),
     "docs/reference/openfeature.md": ("app/cli/test_pages.py", 2),
-    "docs/cluster/operations.md": ("app/cluster/test_page.py", 8),
+    "docs/cluster/operations.md": ("app/cluster/test_page.py", 7),
     "docs/start/quickstart.md": ("system/installed/test_quickstart.py", 5),
-    "docs/settings/recipes.md": ("system/integration/test_recipes.py", 25),
+    "docs/settings/recipes.md": ("system/integration/test_recipes.py", 21),
+    "docs/flags/front-ends.md": ("system/integration/test_recipes.py", 2),
+    "docs/deploy/staging.md": ("system/integration/test_recipes.py", 2),
     "docs/deploy/removing.md": ("app/cli/test_moving.py", 6),
     "docs/flags/rollouts.md": ("app/cli/test_pages.py", 4),
     "docs/settings/testing.md": ("system/integration/test_project_tests.py", 3),
@@ -158,6 +161,7 @@ def _forgotten():
 def test_page_about_the_project_runs_from_top_to_bottom(
     page: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("RAFT_KEY", "for the tests only, and long enough for that")
     declared = {"SITE_NAME": Setting("My shop"), "MAX_ITEMS": Setting(20)}
     names: dict[str, Any] = {"__name__": "page", "RAFT_CONFIG": {"SETTINGS": declared}}

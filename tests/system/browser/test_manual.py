@@ -109,6 +109,7 @@ def test_command_of_two_lines_is_copied_whole(chromium, site):
         ("gradual rollout", "docs/flags/rollouts"),
         ("percentage rollout", "docs/flags/rollouts"),
         ("targeting", "docs/flags/attributes"),
+        ("React", "docs/flags/front-ends"),
         ("four-eyes", "docs/editing/approval"),
         ("feature toggle", "index"),
     ],

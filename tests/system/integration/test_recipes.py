@@ -1,4 +1,4 @@
-"""A project made of the snippets of recipes.md and flagged-views.md does what they say."""
+"""A project made of the snippets of recipes.md and three other pages does what they say."""
 
 import json
 import re
@@ -17,9 +17,13 @@ from ..installed.site import eventually, stop
 
 pytestmark = pytest.mark.long
 
-PAGE = (ROOT / "docs/settings/recipes.md").read_text() + (
-    ROOT / "docs/flags/flagged-views.md"
-).read_text()
+PAGES = (
+    "settings/recipes.md",
+    "flags/flagged-views.md",
+    "flags/front-ends.md",
+    "deploy/staging.md",
+)
+PAGE = "".join((ROOT / "docs" / page).read_text() for page in PAGES)
 FILES = re.findall(r"^```python\n# (\S+\.py)(.*?)\n(.*?)^```", PAGE, re.MULTILINE | re.DOTALL)
 DEBUG, EXPORT, TRY_IMPORT, IMPORT = map(
     shlex.split, re.findall(r"^(?:\$ )?manage.py (.*)", PAGE, re.MULTILINE)

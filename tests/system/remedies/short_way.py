@@ -206,9 +206,9 @@ class Shop:
             f"Not all of {names} show {expected}.",
         )
 
-    def commands(self, heading: str) -> list[str]:
-        """What a section of operations.md says to type, with the URLs of these machines."""
-        text = (ROOT / "docs/cluster/operations.md").read_text("utf-8")
+    def commands(self, heading: str, page: str = "cluster/operations.md") -> list[str]:
+        """What a section of a page says to type, with the URLs of these machines."""
+        text = (ROOT / "docs" / page).read_text("utf-8")
         section = text.partition(f"\n## {heading}\n")[2].partition("\n## ")[0]
         section = re.sub(r"http://(\w).test/raft", lambda url: self.machines[url[1]].url, section)
         return re.findall(r"(?:^\$ |`)manage\.py ([^`\n]+)", section, re.MULTILINE)

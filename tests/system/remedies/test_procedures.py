@@ -18,8 +18,10 @@ pytestmark = REAL_NODES
 HEADINGS = re.findall(
     r"^## (.+)", (ROOT / "docs/cluster/operations.md").read_text("utf-8"), re.MULTILINE
 )
-RESTART, RESTORE, STAGING, MOVE, GROW, SHRINK, RETURN, REPLACE, ADD, RECOVER = HEADINGS
+RESTART, RESTORE, STAGING, MOVE, GROW, SHRINK, REPLACE, ADD, RECOVER = HEADINGS
 """A new section needs a test here."""
+
+RETURN = ("Return to the default database", "deploy/databases.md")
 
 
 def assert_they_work(shop: Shop, names: str, status: str = "3 of 3") -> None:
@@ -41,7 +43,8 @@ def test_restart(three: Shop) -> None:
 
 def test_back_up_and_restore(three: Shop) -> None:
     a, b, c, *_ = three
-    backup, check, restore = three.commands(RESTORE)
+    backup, check = three.commands("Back up", "deploy/backups.md")
+    (restore,) = three.commands(RESTORE)
     a.type(backup)
     assert "is intact" in a.type(check)
     value = three.value
@@ -66,7 +69,7 @@ def test_restore_on_a_fresh_cluster(shop: Shop) -> None:
     assert "Node a has no settings yet" in refusal
     assert "Add --replace" in refusal
 
-    _backup, _check, restore = shop.commands(RESTORE)
+    (restore,) = shop.commands(RESTORE)
     (join,) = re.findall(r"On each other node: manage.py (.+)", a.type(restore))
     b.type(f"{join} --confirm 'forget b'")
     c.type(f"{join} --confirm 'forget c'")
@@ -171,7 +174,7 @@ def leave_own_database(shop: Shop) -> str:
         a.type("raft_restore grow.backup --yes")
     shop.change("a")
 
-    migrate, backup, inspect, *_ = shop.commands(RETURN)
+    migrate, backup, inspect, *_ = shop.commands(*RETURN)
     a.type(migrate)
     a.type(backup)
     settings.write_text(without_five_lines)
@@ -189,7 +192,7 @@ def assert_it_has_returned(shop: Shop) -> None:
 
 def test_return_to_a_default_database_without_the_tables(shop: Shop) -> None:
     a = shop.machines["a"]
-    *create_tables, restore = shop.commands(RETURN)[3:-1]
+    *create_tables, restore = shop.commands(*RETURN)[3:-1]
     a.type("migrate raft_config zero")
     a.type("startapp orders")
     (a.folder / "orders/migrations/0001_initial.py").write_text(DEPENDENT_MIGRATION)
@@ -206,7 +209,7 @@ def test_return_to_a_default_database_without_the_tables(shop: Shop) -> None:
 
 def test_return_to_a_default_database_with_old_values(shop: Shop) -> None:
     a = shop.machines["a"]
-    replace = shop.commands(RETURN)[-1]
+    replace = shop.commands(*RETURN)[-1]
     a.type("raft_config set MAX_ITEMS=7")
     a.type("raft_backup grow.backup")
     assert "db_table = 'raft_config_" in leave_own_database(shop)
@@ -225,7 +228,7 @@ def test_return_to_a_default_database_whose_tables_have_missed_a_migration(shop:
     assert "db_table = 'raft_config_" in leave_own_database(shop)
 
     a.shell(DROP_OLD_TABLES)
-    for command in shop.commands(RETURN)[3:-1]:
+    for command in shop.commands(*RETURN)[3:-1]:
         a.type(command)
 
     assert_it_has_returned(shop)

@@ -98,7 +98,7 @@ DATABASE_WITHOUT_TABLES: Final = error(
 upgrade. On MySQL a table may also have got another engine or collation. If the node had settings
 before and has none now, this is another database: check `DATABASES` first. If `migrate` has nothing
 to do after you have removed the router, see
-[Return to the default database](../cluster/operations.md#return-to-the-default-database). Do not
+[Return to the default database](../deploy/databases.md#return-to-the-default-database). Do not
 run `migrate` as root.
 """
 DATABASE_DAMAGED: Final = error(
