@@ -107,7 +107,6 @@ def first_part():
         "start/demo.md",
         "deploy/databases.md",
         "deploy/side-effects.md",
-        "deploy/upgrading-a-checkout.md",
     }
     return {page: (ROOT / "docs" / page).read_text() for page in pages - also_about_clusters}
 
