@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+from collections import defaultdict
 from collections.abc import Iterator
 from functools import cache
 from importlib import import_module
@@ -49,6 +50,10 @@ class Endpoint(NamedTuple):
     path: str
     operation: Schema
 
+    @property
+    def title(self) -> str:
+        return f"`{self.method} {self.path}`"
+
 
 class Field(NamedTuple):
     name: str
@@ -65,6 +70,18 @@ def shared_parameters() -> str:
     """A table of the parameters that an endpoint only names."""
     by_name = {field.name: field for endpoint in _endpoints() for field in _query_fields(endpoint)}
     return _parameter_table([by_name[name] for name in SHARED_PARAMETERS])
+
+
+def headers() -> str:
+    """A table of the headers, each with the endpoints that take it."""
+    takers: dict[tuple[str, str], list[str]] = defaultdict(list)
+    for endpoint in _endpoints():
+        for header in _parameters_in("header", endpoint):
+            takers[header["name"], header["description"]].append(endpoint.title)
+    rows = ["| header | meaning | endpoints |", "|---|---|---|"]
+    for (name, meaning), titles in takers.items():
+        rows.append(f"| `{name}` | {meaning} | {', '.join(titles)} |")
+    return "\n".join(rows)
 
 
 def objects() -> str:
@@ -139,18 +156,13 @@ def _parameters_in(place: str, endpoint: Endpoint) -> list[Schema]:
 
 def _endpoint_section(endpoint: Endpoint) -> str:
     paragraphs = [
-        f"### `{endpoint.method} {endpoint.path}`",
+        f"### {endpoint.title}",
         endpoint.operation["description"],
         *_parameters("Query string", _query_fields(endpoint)),
         *_body(endpoint),
-        *map(_header, _parameters_in("header", endpoint)),
         *_answer(endpoint),
     ]
     return "\n\n".join(paragraphs)
-
-
-def _header(parameter: Schema) -> str:
-    return f"**Header** `{parameter['name']}`: {parameter['description']}"
 
 
 def _body(endpoint: Endpoint) -> list[str]:
@@ -194,16 +206,17 @@ def _answer(endpoint: Endpoint) -> list[str]:
     responses = endpoint.operation["responses"]
     ((media_type, content),) = responses["200"]["content"].items()
     name = _component_name(content["schema"])
-    if name in OBJECTS:
-        paragraphs = [f"**Answer:** {_link(name)}."]
-    elif name:
-        paragraphs = ["**Answer:**", _field_list(name)]
-    else:
-        paragraphs = [f"**Answer:** `{media_type}`."]
+    label = "**Answer:**"
     if "202" in responses:
         later = _component_name(responses["202"]["content"]["application/json"]["schema"])
-        paragraphs.append(f"With the status 202, it is {_link(later)}.")
-    return paragraphs
+        if later != "Scheduled":
+            raise ValueError(f"Explain the 202 of {endpoint.title} under 'Shared answers'.")
+        label = "**Answer** (or [202](#shared-answers)):"
+    if name in OBJECTS:
+        return [f"{label} {_link(name)}."]
+    if name:
+        return [label, _field_list(name)]
+    return [f"{label} `{media_type}`."]
 
 
 # -- fields and their types

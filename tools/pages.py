@@ -16,7 +16,7 @@ from pathlib import Path
 
 from raft_config.conf.options import DEFAULT_TIMING
 
-from .api_reference import endpoints, objects, shared_parameters
+from .api_reference import endpoints, headers, objects, shared_parameters
 from .command_reference import commands, common_options
 from .operator_messages import CLUSTER_SUBJECTS, SITE_SUBJECTS, findings
 from .public_names import names
@@ -139,6 +139,7 @@ TABLES: dict[str, Callable[[], str]] = {
     "RaftSettings": lambda: keys(PACKAGE / "core" / "settings.py", "RaftSettings"),
     "EtcdOptions": lambda: keys(PACKAGE / "conf" / "options.py", "EtcdOptions"),
     "shared_parameters": shared_parameters,
+    "headers": headers,
     "endpoints": endpoints,
     "objects": objects,
     "checks": checks,
