@@ -331,7 +331,9 @@ def headings(page: Path) -> set[str]:
 
 
 @pytest.mark.parametrize(
-    "page", [*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md")], ids=lambda page: page.name
+    "page",
+    [*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md"), *ROOT.glob("tests/**/README.md")],
+    ids=lambda page: page.relative_to(ROOT).as_posix(),
 )
 def test_links_within_the_project_lead_somewhere(page: Path) -> None:
     for name, anchor in LINK.findall(FENCED.sub("", page.read_text())):
