@@ -15,7 +15,7 @@ from .configuration import Configuration
 from .log import SnapshotMeta
 
 PROTOCOL_VERSION = 5
-"""The protocol version that this release speaks. CONTRIBUTING.md lists what each one added."""
+"""The protocol version that this release speaks. extending.md lists what each one added."""
 
 REST_VERSION = 3
 """From this protocol version on, a node can rest."""

@@ -24,6 +24,7 @@ from django.test import Client, RequestFactory, override_settings
 from benchmarks import fast_settings
 from raft_config import Conditional, config, context_processors
 from raft_config.schema import Setting, registry
+from raft_config.schema.conditions import operators
 from raft_config.schema.declarative import registry as classes
 from raft_config.schema.kinds import BUILTIN
 from raft_config.signals import config_changed
@@ -285,7 +286,16 @@ def test_page_about_state_machines_runs_and_shows_the_code_of_the_demo(
     assert [text in code for _, text in of_demo] == [True, True]
 
 
+def test_comparison_of_the_recipe_for_contributors_works() -> None:
+    ((where, code),) = snippets("docs/design/extending.md")
+    names = dict(vars(operators))
+    run(where, f"comparison = {code}", names)
+    assert names["comparison"].test(9, "3")
+    assert not names["comparison"].test(10, "3")
+
+
 RUN_HERE = {
+    ("docs/design/extending.md", "python"),
     *((page, "python") for page in (*PAGES, *PAGES_ABOUT_THE_PROJECT)),
     *(("docs/settings/using.md", "html+django"), ("docs/design/benchmarks.md", "python")),
     *((page, "console") for page in PAGES_ABOUT_THE_PROJECT),

@@ -1,7 +1,7 @@
 """The comparisons that a condition can make. Each is defined once, in `COMPARISONS`.
 
 The parser, the evaluation, the admin's rule builder, the advice and the check of the members'
-versions are derived from that table. CONTRIBUTING.md has a recipe for a new entry.
+versions are derived from that table. docs/design/extending.md has a recipe for a new entry.
 """
 
 from __future__ import annotations

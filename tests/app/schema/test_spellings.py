@@ -54,7 +54,7 @@ class AddressField(forms.Field):
 
 
 def address_setting(monkeypatch, field):
-    """A setting whose type is made as CONTRIBUTING.md says, with this form field."""
+    """A setting whose type is made as docs/design/extending.md says, with this form field."""
     reads = {"ipv6": kinds._canonical_reader(IPv6Address, str)}
     kind = Kind(
         stored="ipv6", reads=reads, dump=str, accepts=(IPv6Address,), field=kinds._plain(field)
