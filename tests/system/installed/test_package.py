@@ -121,4 +121,5 @@ def test_readme_of_a_release_leads_to_files_of_its_tag(tmp_path: Path) -> None:
     assert [link for link in ours if not (ROOT / link.partition("/v9/")[2]).exists()] == []
     assert {link.startswith(pictures) for link in ours if link.endswith(".png")} == {True}
     assert ("pip install raft-config" in readme, "path/to/" in readme) == (True, False)
+    assert f"Documentation, {pages}docs/README.md" in found.metadata.get_all("Project-URL")
     assert "Source, https://github.com/some/where" in found.metadata.get_all("Project-URL")
