@@ -73,15 +73,15 @@ def shared_parameters() -> str:
 
 
 def headers() -> str:
-    """A table of the headers, each with the endpoints that take it."""
+    """A list of the headers, each with the endpoints that take it."""
     takers: dict[tuple[str, str], list[str]] = defaultdict(list)
     for endpoint in _endpoints():
         for header in _parameters_in("header", endpoint):
             takers[header["name"], header["description"]].append(endpoint.title)
-    rows = ["| header | meaning | endpoints |", "|---|---|---|"]
+    lines = []
     for (name, meaning), titles in takers.items():
-        rows.append(f"| `{name}` | {meaning} | {', '.join(titles)} |")
-    return "\n".join(rows)
+        lines.append(f"- `{name}`: {meaning} It applies to {', '.join(titles)}.")
+    return "\n".join(lines)
 
 
 def objects() -> str:
