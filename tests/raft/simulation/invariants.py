@@ -24,7 +24,7 @@ from raft_config.core.messages import (
     RequestVoteResponse,
     Rest,
 )
-from raft_config.core.state import Follower, Leader, NodeState, PreCandidate
+from raft_config.core.state import Candidate, Follower, Leader, NodeState, PreCandidate
 from raft_config.memory import MemoryNode
 
 
@@ -103,9 +103,8 @@ class Invariants:
             self._check_commit(node, before, after, disks)
         if after.last_applied > before.last_applied:
             self._check_results(node, before, after)
-        if isinstance(event, Receive) and isinstance(event.envelope.message, RequestPreVote):
-            same = (before.current_term, before.voted_for) == (after.current_term, after.voted_for)
-            require(same, "A pre-vote changed a term or a vote", before, after)
+        if isinstance(event, Receive):
+            self._check_received(event.envelope, before, after)
 
     def check_crash(self, before: NodeState, after: NodeState) -> None:
         """What a promise rested on must have survived."""
@@ -154,6 +153,17 @@ class Invariants:
             key = (after.node_id, after.incarnation, after.current_term)
             first = self.votes.setdefault(key, after.voted_for)
             require(first == after.voted_for, "Two votes in one term", key, first, after.voted_for)
+
+    def _check_received(self, envelope: Envelope, before: NodeState, after: NodeState) -> None:
+        message = envelope.message
+        if isinstance(message, RequestPreVote):
+            same = (before.current_term, before.voted_for) == (after.current_term, after.voted_for)
+            require(same, "A pre-vote changed a term or a vote", before, after)
+        is_answer = isinstance(message, RequestVoteResponse | AppendEntriesResponse)
+        if is_answer and message.term < before.current_term:
+            # Counting such an answer rarely does harm, so check the rule itself (Raft §5.1).
+            same = _counted_from(envelope.sender, before) == _counted_from(envelope.sender, after)
+            require(same, "An answer of an earlier term was counted", envelope)
 
     def _check_leader(self, node: MemoryNode, before: NodeState, after: NodeState) -> None:
         if not after.is_leader:
@@ -220,6 +230,8 @@ class Invariants:
             terms.append(entry.term)
             if entry.configuration is not None and isinstance(after.role, Leader):
                 self._check_change(before, after, entry)
+            if entry.index == after.configuration.index:
+                require(entry.configuration == after.configuration, "Members not in the log", after)
 
     def _check_entry(self, entry: Entry, prev_term: int) -> None:
         """Log Matching: an index and a term determine the entry, and by induction all before it."""
@@ -291,6 +303,16 @@ class Invariants:
                 require(
                     first == result, "Nodes applied differently", node.node_id, index, first, result
                 )
+
+
+def _counted_from(peer: str, state: NodeState) -> object:
+    """What this node has counted from the peer: its vote, or its acknowledgements."""
+    if isinstance(state.role, Candidate):
+        return peer in state.role.votes
+    if isinstance(state.role, Leader) and peer in state.role.progress:
+        progress = state.role.progress[peer]
+        return progress.match_index, progress.contact_at
+    return None
 
 
 def _voters(configuration: Configuration) -> set[str]:

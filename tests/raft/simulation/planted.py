@@ -22,6 +22,7 @@ from raft_config.core import (
     fencing,
     membership,
     pipeline,
+    raft,
     read_index,
     replication,
     rest,
@@ -134,6 +135,23 @@ BUGS = [
         election.handle_request_pre_vote,
         "granted = (",
         "become_follower(context, max(message.term, context.state.current_term))\n    granted = (",
+    ),
+    Bug(
+        "a vote of an earlier term counts",
+        raft._receive_response,
+        "message.term == context.state.current_term",
+        "message.term == context.state.current_term"
+        " or isinstance(message, messages.RequestVoteResponse)",
+        seeds=300,
+        nodes=5,
+    ),
+    Bug(
+        "an acknowledgement of an earlier term counts",
+        raft._receive_response,
+        "message.term == context.state.current_term",
+        "message.term == context.state.current_term"
+        " or isinstance(message, messages.AppendEntriesResponse)",
+        seeds=100,
     ),
     Bug(
         "truncation without conflict",
@@ -264,6 +282,13 @@ BUGS = [
         membership._refusal_now,
         "max(state.configuration.index, state.role.first_index)",
         "state.role.first_index",
+        seeds=60,
+    ),
+    Bug(
+        "a truncated change of members stays in force",
+        step_context.StepContext.append,
+        "configuration.index >= first",
+        "False",
         seeds=60,
     ),
     Bug(
