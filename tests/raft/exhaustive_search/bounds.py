@@ -12,12 +12,16 @@ class Bounds:
     nodes: int = 3
     terms: int
     """No node campaigns for a later term."""
+    candidates: str | None = None
+    """Only these nodes campaign. By default, all do."""
     entries: int
     """A state with a longer log is checked, but not continued. A leader's no-op counts too."""
     batch: int = 1
     """The most entries in one message."""
     founded: bool = False
     """Start where all members have committed the first entry of term 1, not with empty logs."""
+    prepared: bool = False
+    """Start where the network keeps an outdated acknowledgement: see `Cluster._prepared`."""
 
     proposals: bool = True
     """A leader appends a command."""
@@ -38,6 +42,23 @@ class Bounds:
     def node_ids(self) -> str:
         """One letter for each node."""
         return "abcde"[: self.nodes]
+
+    @property
+    def start(self) -> str:
+        """What the manual calls the first state."""
+        if self.founded:
+            return "founded"
+        return "prepared" if self.prepared else "empty"
+
+    @property
+    def is_symmetric(self) -> bool:
+        """Whether the steps treat all names alike: see `symmetry`."""
+        return self.candidates is None
+
+    def may_campaign(self, node_id: str, current_term: int) -> bool:
+        if current_term >= self.terms:
+            return False
+        return self.candidates is None or node_id in self.candidates
 
 
 SMALL = {
@@ -68,5 +89,9 @@ LARGE = {
     "removals and additions": replace(_MEMBERS, entries=5, removals=True, additions=True),
     "removals and restarts": replace(_MEMBERS, removals=True, restarts=True),
     "removals and snapshots": replace(_MEMBERS, removals=True, snapshots=True),
+    # Five nodes have too many states to start empty, or to let all of them campaign.
+    "late acknowledgement": Bounds(
+        nodes=5, terms=4, candidates="ae", entries=2, batch=2, prepared=True, proposals=False
+    ),
 }
 """For `.ci/more orders`."""

@@ -65,17 +65,60 @@ class Cluster:
         self._check_node = cache(self._check_node)
         self._check_logs = cache(self._check_logs)
 
+    # -- where the search starts
+
     def first_state(self) -> State:
         nodes = [empty_node(node_id, self.bounds) for node_id in self.bounds.node_ids]
         state = tuple(map(self.number, [*nodes, None, safety.History()]))
         if self.bounds.founded:
-            campaign = self._handle(state[0], Action.CAMPAIGN)
-            state = self.take(state, Step((campaign,)))
-            for _round in ("votes", "first entry", "commit index"):
-                for _ticks, request in self._requests(state[0]):
-                    *_, answered = self._exchanges(state, (), request)
-                    state = self.take(state, answered)
+            return self._founded(state)
+        if self.bounds.prepared:
+            return self._prepared(state)
         return state
+
+    def _founded(self, state: State) -> State:
+        state = self._after_event(state, "a", Action.CAMPAIGN)
+        for _round in ("votes", "first entry", "commit index"):
+            for _ticks, request in self._requests(state[0]):
+                *_, answered = self._exchanges(state, (), request)
+                state = self.take(state, answered)
+        return state
+
+    def _prepared(self, state: State) -> State:
+        """Node a leads term 3, and the network keeps b's acknowledgement of two entries of term 1.
+
+        The leader of term 2 has replaced those entries on a. This takes five nodes: among fewer,
+        that leader would have needed the vote of a or b.
+        """
+        state = self._after_election(state, "a", voters="de")
+        state = self._after_event(state, "a", events.Propose((b"2.1",)))
+        arrival, *_ = self._exchanges_between(state, "a", "b")
+        (acknowledgement,) = arrival.transitions[-1].sent
+        state = self.take(state, Step(arrival.transitions, keeps=acknowledgement))
+
+        state = self._after_election(state, "e", voters="cd")
+        state = self._after_exchange(state, "e", "a")  # which replaces the log of a
+        return self._after_election(state, "a", voters="cd")
+
+    def _after_election(self, state: State, candidate: str, voters: str) -> State:
+        state = self._after_event(state, candidate, Action.CAMPAIGN)
+        for voter in voters:
+            state = self._after_exchange(state, candidate, voter)
+        return state
+
+    def _after_event(self, state: State, node_id: str, event: events.Event | Action) -> State:
+        node = state[self.bounds.node_ids.index(node_id)]
+        return self.take(state, Step((self._handle(node, event),)))
+
+    def _after_exchange(self, state: State, sender: str, recipient: str) -> State:
+        *_, answered = self._exchanges_between(state, sender, recipient)
+        return self.take(state, answered)
+
+    def _exchanges_between(self, state: State, sender: str, recipient: str) -> Iterator[Step]:
+        node = state[self.bounds.node_ids.index(sender)]
+        for ticks, request in self._requests(node):
+            if self.values[request].recipient == recipient:
+                yield from self._exchanges(state, ticks, request)
 
     # -- what can happen
 
@@ -124,7 +167,7 @@ class Cluster:
         bounds = self.bounds
         if state.is_leader:
             yield from self._leader_events(state)
-        elif state.current_term < bounds.terms:
+        elif bounds.may_campaign(state.node_id, state.current_term):
             yield Action.CAMPAIGN
         if bounds.timeouts:
             yield Action.TIME_OUT

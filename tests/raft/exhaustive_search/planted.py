@@ -1,4 +1,4 @@
-"""Search a core with a planted bug. The search gets only its bounds: no seed, and no hint."""
+"""Search a core with a planted bug. The search gets only its bounds, and no seed."""
 
 import pytest
 

@@ -19,7 +19,8 @@ class UnsafeOrderError(AssertionError):
 
 def search(cluster: Cluster, *, symmetry: bool = True) -> Collection[State]:
     """Return all states, or with `symmetry` one of each kind. Raises UnsafeOrderError."""
-    key_of = cluster.numbering.symmetric_key if symmetry else tuple
+    ignores_names = symmetry and cluster.bounds.is_symmetric
+    key_of = cluster.numbering.symmetric_key if ignores_names else tuple
     first = cluster.first_state()
     # Only the keys are renamed. So each state really follows from its parent, under the same names.
     parents: dict[State, State | None] = {first: None}

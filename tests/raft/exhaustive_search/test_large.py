@@ -1,4 +1,4 @@
-"""The large searches find six classic bugs, and the unchanged core passes the same searches."""
+"""The large searches find seven classic bugs, and the unchanged core passes the same searches."""
 
 from pathlib import Path
 
@@ -20,8 +20,8 @@ TWO_LEADERS = "Two leaders in term"
 def test_no_order_is_unsafe_and_the_manual_has_the_count(name):
     bounds = LARGE[name]
     states = len(search(Cluster(bounds)))
-    start = "founded" if bounds.founded else "empty"
-    cells = [name, start, bounds.nodes, bounds.terms, bounds.entries, bounds.batch, f"{states:,}"]
+    limits = [bounds.nodes, bounds.terms, bounds.entries, bounds.batch]
+    cells = [name, bounds.start, *limits, f"{states:,}"]
     row = f"| {' | '.join(map(str, cells))} |"
     if row not in PAGE.read_text("utf-8"):
         pytest.fail(f"The search has passed. Update its row in {PAGE.name}: {row}")
@@ -36,6 +36,7 @@ def test_no_order_is_unsafe_and_the_manual_has_the_count(name):
         ("membership change before the first commit", "removals", LOST_ENTRY, 9),
         ("vote not stored", "restarts", TWO_LEADERS, 9),
         ("truncation without conflict", "late message", LOST_ENTRY, 8),
+        ("an acknowledgement of an earlier term counts", "late acknowledgement", LOST_ENTRY, 7),
     ],
 )
 def test_search_finds_the_planted_bug(bug_name, name, harm, steps):

@@ -85,7 +85,7 @@ def test_dropped_fields_change_nothing_else(monkeypatch):
 
 
 def test_each_request_of_the_core_can_arrive_in_the_search():
-    bounds = Bounds(terms=1, entries=2, founded=True, snapshots=True, removals=True)
+    bounds = Bounds(terms=2, entries=2, founded=True, snapshots=True, removals=True)
     cluster = Cluster(bounds)
     transitions = set()
     for state in search(cluster):
@@ -103,7 +103,8 @@ def test_each_request_of_the_core_can_arrive_in_the_search():
             senders.add(after.state.role.name)
             heartbeats = RunningNode(ticking, bounds).handle(Action.HEARTBEAT)
             assert request in [*after.under_way, *heartbeats]
-    assert senders == {"leader", "follower"}  # a follower that has just committed its own removal
+    # A follower sends if it has just committed its own removal.
+    assert senders == {"leader", "candidate", "follower"}
 
 
 def test_founded_cluster_is_a_state_that_empty_nodes_reach():
