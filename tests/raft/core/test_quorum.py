@@ -11,7 +11,7 @@ import pytest
 from raft_config.core import next_deadline
 from raft_config.core.effects import LeaderChanged, RoleChanged, Send
 from raft_config.core.election import may_campaign
-from raft_config.core.events import AllowLeadership, Drain, Tick
+from raft_config.core.events import AllowLeadership, Drain, Remove, Tick
 from raft_config.core.messages import (
     AppendEntries,
     PreVoteResponse,
@@ -131,6 +131,13 @@ def test_pre_vote_that_does_not_count_starts_no_election(sender, response):
     assert (node.role.name, node.state.current_term) == ("pre_candidate", 2)
 
 
+def test_pre_vote_of_a_node_in_an_earlier_term_counts():
+    """A pre-vote changes no term, so without a leader that node might never catch up."""
+    node = pre_candidate(term=2)
+    node.receive("b", PreVoteResponse(term=1, candidate_term=2, vote_granted=True))
+    assert (node.role.name, node.state.current_term) == ("candidate", 3)
+
+
 def test_pre_vote_of_less_than_a_majority_starts_no_election():
     node = pre_candidate(term=2, voters="abcde")
     assert node.receive("b", PreVoteResponse(2, 2, vote_granted=True)) == []
@@ -204,6 +211,15 @@ def test_leader_of_five_needs_two_others():
 def test_learner_does_not_keep_a_leader_in_office():
     node = leader(term=2, log="1 2", learners="d")
     node.receive("d", success(2, 2), now=NOW + 0.5)
+    node.step(Tick(), now=NOW + TIMEOUT)
+    assert not node.state.is_leader
+
+
+def test_leader_that_is_being_removed_does_not_count_itself_in_the_quorum_check():
+    node = leader(term=2, log="1 2", commit=2)
+    node.step(Remove("a"))
+    node.receive("b", success(2, 3), now=NOW + 0.5)
+    assert node.state.is_leader
     node.step(Tick(), now=NOW + TIMEOUT)
     assert not node.state.is_leader
 

@@ -25,6 +25,7 @@ from .build import (
     SETTINGS,
     append_entries,
     entries,
+    entry,
     follower,
     leader,
     members,
@@ -255,6 +256,14 @@ def test_rules_7_and_8_snapshot_takes_the_place_of_log_values_and_members(log):
     assert (state.configuration, state.previous_configuration) == (META.configuration,) * 2
     assert (state.incoming, node.terms) == (None, "")
     assert node.storage.machine.applied == [[1, "x"], [2, "y"]]
+
+
+def test_snapshot_replaces_uncommitted_members_even_if_their_index_is_higher():
+    uncommitted = members("ab", index=META.configuration.index + 1)
+    log = [*entries("1 1 1 1"), entry(5, 1, configuration=uncommitted)]
+    node = follower(term=3, every=log, configuration=uncommitted, previous=members("abc"))
+    node.receive("b", chunk(0, size=len(DATA)))
+    assert node.state.configuration == META.configuration
 
 
 def test_follower_takes_the_entries_behind_an_installed_snapshot():

@@ -83,6 +83,7 @@ def test_transfer_to_a_peer_that_is_removed_meanwhile_is_given_up():
 def test_without_a_target_the_voter_with_the_most_complete_log_is_taken():
     node = boss(learners="d", match={"b": 2, "c": 3, "d": 3})
     node.step(TransferLeadership())
+    assert node.role.transfer is not None
     assert node.role.transfer.target == "c"
 
 

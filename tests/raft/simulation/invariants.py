@@ -11,7 +11,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from raft_config.core.configuration import Configuration
-from raft_config.core.effects import Append, Effect, Restore
+from raft_config.core.effects import Append, Compact, Effect, Restore
 from raft_config.core.events import Event, Receive
 from raft_config.core.log import Entry
 from raft_config.core.messages import (
@@ -149,6 +149,8 @@ class Invariants:
         if same and (isinstance(after.role, PreCandidate) or after.role is before.role):
             return
         require(after.current_term >= before.current_term, "The term fell", before, after)
+        if after.current_term == before.current_term and before.voted_for is not None:
+            require(after.voted_for is not None, "A vote was forgotten", before, after)
         if after.voted_for is not None:
             key = (after.node_id, after.incarnation, after.current_term)
             first = self.votes.setdefault(key, after.voted_for)
@@ -164,6 +166,10 @@ class Invariants:
             # Counting such an answer rarely does harm, so check the rule itself (Raft §5.1).
             same = _counted_from(envelope.sender, before) == _counted_from(envelope.sender, after)
             require(same, "An answer of an earlier term was counted", envelope)
+        if before.is_leader and after.is_leader and envelope.sender in after.role.progress:
+            was = before.role.progress[envelope.sender].match_index
+            now = after.role.progress[envelope.sender].match_index
+            require(now >= was, "match_index fell", envelope, was, now)
 
     def _check_leader(self, node: MemoryNode, before: NodeState, after: NodeState) -> None:
         if not after.is_leader:
@@ -210,6 +216,9 @@ class Invariants:
                 self._check_append(node, before, after, effect.entries)
             elif isinstance(effect, Restore):
                 self._check_restore(node, before, effect)
+            elif isinstance(effect, Compact):
+                is_included = effect.configuration.index <= effect.index
+                require(is_included, "A snapshot has the members of a later entry", effect)
 
     def _check_append(
         self, node: MemoryNode, before: NodeState, after: NodeState, entries: Sequence[Entry]
@@ -255,6 +264,11 @@ class Invariants:
         index = meta.last_included_index
         require(index > before.commit_index, "An old snapshot was installed", node.node_id, meta)
         require(index <= self.last_committed, "A snapshot of what is not committed", meta)
+        terms = self.terms[node.node_id]
+        is_in_log = index < len(terms) and terms[index] == meta.last_included_term
+        require(not is_in_log, "A snapshot replaced a log that agrees with it", node.node_id, meta)
+        for configuration in (node.state.configuration, node.state.previous_configuration):
+            require(configuration == meta.configuration, "Members not in the snapshot", node.state)
         # By Log Matching what precedes a committed entry is the same everywhere.
         self.terms[node.node_id] = [0, *(self.committed[i].term for i in range(1, index + 1))]
 

@@ -7,7 +7,10 @@ from importlib import import_module
 import pytest
 
 from .planted import BUGS, Bug, planted
+from .reported import REPORTED_BUGS
 from .run import FailedSeedError, run_seed
+
+ALL_BUGS = [*BUGS, *REPORTED_BUGS]
 
 
 def first_failing_seed(bug: Bug) -> int | None:
@@ -34,13 +37,15 @@ def fails(bug: Bug, seed: int) -> bool:
 
 @pytest.mark.long
 @pytest.mark.parametrize(
-    "bug", [bug for bug in BUGS if not bug.paper_test], ids=lambda bug: bug.name
+    "bug", [bug for bug in ALL_BUGS if not bug.paper_test], ids=lambda bug: bug.name
 )
 def test_simulator_catches_the_planted_bug(bug: Bug) -> None:
     assert first_failing_seed(bug) is not None, f"{bug.name}: not caught in {bug.seeds} seeds"
 
 
-@pytest.mark.parametrize("bug", [bug for bug in BUGS if bug.paper_test], ids=lambda bug: bug.name)
+@pytest.mark.parametrize(
+    "bug", [bug for bug in ALL_BUGS if bug.paper_test], ids=lambda bug: bug.name
+)
 def test_paper_test_catches_the_planted_bug(bug: Bug) -> None:
     module, _, function = bug.paper_test.partition(":")
     test = getattr(import_module(module), function)
@@ -50,7 +55,7 @@ def test_paper_test_catches_the_planted_bug(bug: Bug) -> None:
 
 
 def test_each_bug_can_be_planted_and_its_function_is_itself_again_afterwards() -> None:
-    for bug in BUGS:
+    for bug in ALL_BUGS:
         before = bug.function.__code__
         with planted(bug):
             assert bug.function.__code__ is not before
