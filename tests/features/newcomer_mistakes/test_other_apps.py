@@ -61,7 +61,7 @@ def test_override_works_with_a_wrong_configuration(caplog):
         (Watcher, 0),
         (type("Watcher", (), {}), 1),
     ],
-    ids=["config", "class", "name", "none", "real sender"],
+    ids=["config", "class", "name", "none", "real sender", "its namesake"],
 )
 def test_receiver_that_would_never_be_called_is_named_once(sender, count, caplog):
     def rebuild(**_):
