@@ -14,7 +14,7 @@ that conditions test, and its targeting key decides who belongs to a share of th
 from __future__ import annotations
 
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any
 
 from openfeature.evaluation_context import EvaluationContext
@@ -139,7 +139,8 @@ class RaftConfigProvider(AbstractProvider):
     resolve_object_details = _resolver(_only(list, dict))
 
     def _emit_change(self, *, name: str, index: int, **_: Any) -> None:
-        details = ProviderEventDetails(flags_changed=[name], metadata={"index": index})
+        names = [name, *_flags_that_follow(name)]
+        details = ProviderEventDetails(flags_changed=names, metadata={"index": index})
         self.emit_provider_configuration_changed(details)
 
     def _report_status(self) -> None:
@@ -154,3 +155,11 @@ class RaftConfigProvider(AbstractProvider):
             message = "No leader is known, so these values may be older than the cluster's."
             self.emit_provider_stale(ProviderEventDetails(message=message))
         self._was_ready = is_ready
+
+
+def _flags_that_follow(name: str) -> Iterator[str]:
+    """The settings whose rules in force name this list."""
+    spellings = (name, *declared()[name].renamed_from)
+    for flag, conditional in latest().conditional.items():
+        if not conditional.segments.isdisjoint(spellings):
+            yield flag

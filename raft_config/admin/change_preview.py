@@ -140,6 +140,8 @@ class EffectsInWords:
             lists_steps = consequence.then is not None  # the setting's page shows them
             if consequence.kind is ConsequenceKind.ROLLOUT and not lists_steps:
                 sentences.append(consequence.text)
+            if consequence.kind is ConsequenceKind.DEPENDENTS:
+                sentences.append(consequence.text)
         return " ".join(sentences)
 
 

@@ -157,6 +157,7 @@ class ExplainView(SettingsView):
         self.require_known(name)
         asker = None if permissions.may_change(request.user, declared()[name]) else request.user
         visitor = described_visitor(self.query.get("user"), self.query.get("with", ()), asker)
+        visitor.reader = request.user
         explanation = explain(name, visitor)
         data = {
             "name": name,

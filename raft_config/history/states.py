@@ -9,6 +9,7 @@ from dataclasses import replace
 
 from ..conf import get_config
 from ..live.cache import latest
+from ..live.segment_uses import SegmentUse, uses_in
 from ..live.setting_state import SettingState, setting_state_of
 from ..node.node import get_node
 from ..process.refresher import refresher_of
@@ -38,6 +39,16 @@ def current_states(
 
 def current_state(name: str) -> SettingState:
     return current_states([name])[name]
+
+
+def segment_uses(stored: Mapping[str, Value]) -> list[SegmentUse]:
+    """Where rules name lists: in these values, in the schedule, and in open requests."""
+    texts: list[tuple[str, str | None]] = [(name, value.text) for name, value in stored.items()]
+    for state in current_states(stored=stored).values():
+        texts += [(state.name, later.value_text) for later in state.later_values]
+        for request in state.requests:
+            texts += request.texts.items()
+    return uses_in(texts)
 
 
 def timeline(name: str) -> Timeline:

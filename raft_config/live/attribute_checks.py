@@ -13,11 +13,12 @@ from ..conf import close_match, did_you_mean, get_config, name_of
 from ..schema import Conditional, SchemaError
 from ..schema.conditions.conditional import NODE, SHARE, WAFFLE_COOKIE
 from .attributes import ATTRIBUTES, user_model
+from .segment_uses import refusals
 from .visitors import dummy_request, examples_from, is_node_built_in
 
 
 def check_attributes(values: Mapping[str, Any]) -> None:
-    """Raise a ValidationError, keyed by setting name, for conditions on unknown attributes."""
+    """Raise a ValidationError, keyed by setting name, for unknown attributes and lists."""
     with_conditions = {
         name: value
         for name, value in values.items()
@@ -26,11 +27,13 @@ def check_attributes(values: Mapping[str, Any]) -> None:
     if not with_conditions:
         return
     known = attribute_names()
-    if known is None:  # only a real request could tell
-        return
     errors: dict[str, ValidationError] = {}
     for name, value in with_conditions.items():
         with suppress(SchemaError):  # it is reported when the value is cleaned
+            if reasons := refusals(name, value):
+                errors[name] = ValidationError(reasons)
+            if known is None:  # only a real request could tell
+                continue
             unknown = value.attributes - {SHARE, WAFFLE_COOKIE} - known
             if unknown:
                 errors[name] = _unknown_attribute_error(min(unknown), known)

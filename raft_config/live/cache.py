@@ -257,12 +257,18 @@ def _read(name: str, setting: Setting, text: str | None) -> Reading:
 def _cached_reading(name: str, text: str, settings: Mapping[str, Setting]) -> Reading | None:
     """Reuse the decoded value if its text is unchanged. Every change reloads all the settings."""
     before = state.loaded
-    if before is None or before.declared is not settings or name not in before.conditional:
+    if before is None or before.declared is not settings:
+        return None
+    if name in before.conditional:
+        given = before.conditional[name]
+    elif settings[name].segment and name not in before.off:
+        given = before.values[name]
+    else:
         return None
     stored = before.stored_value(name)
     if stored is None or stored.text != text:
         return None
-    return Reading(before.conditional[name], before.unreadable.get(name))
+    return Reading(given, before.unreadable.get(name))
 
 
 @receiver(setting_changed)

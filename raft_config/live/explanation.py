@@ -16,12 +16,14 @@ from ..exceptions import InvalidCommandError, noop
 from ..schema import MASK, Conditional, Setting, declared, display, own
 from ..schema.conditions.conditional import ALL, NODE, Clause, Condition, parse_condition
 from ..schema.conditions.phrases import phrase
+from ..schema.conditions.segments import BoundClause
 from ..schema.resolution import declared_salt
 from ..schema.stored_values import is_readable_rule, rule_problem
 from .attributes import USER_ATTRIBUTES, user_model
 from .cache import state
-from .pins import pinned
+from .pins import current, pinned
 from .reader import Reader
+from .segment_uses import is_visible, no_such_list
 from .visitors import Visitor, current_visitor, for_everybody, is_node_built_in
 
 logger = logging.getLogger("raft_config")
@@ -128,6 +130,7 @@ def explain_conditions(name: str, conditional: Conditional, visitor: Visitor) ->
     """Like `explain`, but for a conditional value that may not have been saved yet."""
     with pinned() as loaded:
         salt = loaded.salt_for(name, conditional)
+        conditional = with_visible_lists(conditional, visitor)
     visitor.has_failed = False  # the failure may have been that of another setting
     deciding, value = visitor.decide(name, conditional, salt)
     try:
@@ -176,6 +179,12 @@ def explain_conditions(name: str, conditional: Conditional, visitor: Visitor) ->
     )
 
 
+def with_visible_lists(conditional: Conditional, visitor: Visitor) -> Conditional:
+    """Give the rules their lists, except those whose items the reader must not learn."""
+    hidden = [name for name in conditional.segments if not is_visible(name, visitor.reader)]
+    return current().with_lists(conditional, state.overlay, hidden)
+
+
 def _checks(conditional: Conditional, visitor: Visitor, salt: str) -> Iterator[_ConditionCheck]:
     """Yield a check for each condition, up to the first one that certainly holds."""
     taken: defaultdict[str, float] = defaultdict(float)
@@ -206,15 +215,24 @@ def _checks(conditional: Conditional, visitor: Visitor, salt: str) -> Iterator[_
 
 def _check_comparisons(condition: Condition, visitor: Visitor) -> _ConditionCheck:
     unknown = set()
+    has_hidden_list = False
     for clause in condition.comparisons:
         holds = clause.holds(visitor)
-        if _is_unknown(clause.attribute, visitor):
+        if clause.segment and not is_visible(clause.segment, visitor.reader):
+            has_hidden_list = True
+        elif isinstance(clause, BoundClause) and clause.named_list is None:
+            return _ConditionCheck(
+                holds=False, reason=no_such_list(clause.segment), is_unreadable=True
+            )
+        elif _is_unknown(clause.attribute, visitor):
             unknown.add(clause.attribute)
         elif not holds:
             facts = {"condition": clause.phrase, "who": _visitor_name(visitor)}
             return _ConditionCheck(
                 holds=False, reason=_("“%(condition)s” does not hold for %(who)s") % facts
             )
+    if has_hidden_list:
+        return _ConditionCheck(None, _("it depends on a list that you may not view"))
     if unknown:
         return _unavailable(unknown)
     return _ConditionCheck(holds=True, reason=_("it holds for %s") % _visitor_name(visitor))
@@ -335,4 +353,6 @@ def described_visitor(
     user = find_user(username, reader) if username else None
     if username and user is None:
         raise InvalidCommandError(noop("There is no user %(name)s."), name=username)
-    return visitor_class(None, user=user, **{name: value for name, _sign, value in pairs})
+    visitor = visitor_class(None, user=user, **{name: value for name, _sign, value in pairs})
+    visitor.reader = reader
+    return visitor

@@ -72,8 +72,10 @@ def evaluate(config: Reader, name: str, visitor: Visitor) -> Evaluation:
     conditional = state.overlay.get(name, loaded.conditional.get(name))
     if not isinstance(conditional, Conditional):
         return Evaluation(config[name], "DEFAULT" if config.source(name) == "default" else "STATIC")
-    if name not in state.overlay:
-        conditional = loaded.as_read(name, conditional)
+    if name in state.overlay:
+        conditional = loaded.with_lists(conditional, state.overlay)
+    else:
+        conditional = loaded.as_read(name, conditional, state.overlay)
     visitor.has_failed = False
     condition, value = visitor.decide(name, conditional)
     if visitor.has_failed:
@@ -96,5 +98,6 @@ def _is_unreadable_for(visitor: Visitor, name: str, loaded: Loaded) -> bool:
     answers = [(text, isinstance(value, UnreadableValue)) for text, value in stored.cases]
     if all(answer == is_base_unreadable for _text, answer in answers):
         return is_base_unreadable
-    _condition, answer = visitor.decide(name, Conditional(is_base_unreadable, answers, stored.salt))
+    is_unreadable = Conditional(is_base_unreadable, answers, stored.salt)
+    _condition, answer = visitor.decide(name, loaded.with_lists(is_unreadable, state.overlay))
     return bool(answer)

@@ -13,8 +13,8 @@ from typing import Any
 
 from django.utils.translation import gettext as _
 
-from ..schema.conditions import parse_condition
-from .explanation import Explanation, explain
+from ..schema import Conditional
+from .explanation import Explanation, explain, with_visible_lists
 from .visitors import Visitor
 
 logger = logging.getLogger("raft_config")
@@ -75,10 +75,10 @@ def missing_attributes(explanation: Explanation, visitor: Visitor) -> list[str]:
     if explanation.is_certain or visitor.has_failed:
         return []
     missing: set[str] = set()
-    for verdict in explanation.verdicts:
-        if verdict.decides:
+    cases = [(verdict.condition, verdict.decides) for verdict in explanation.verdicts]
+    for _text, condition, decides in with_visible_lists(Conditional(None, cases), visitor).rules:
+        if decides:
             break
-        condition = parse_condition(verdict.condition)
         unknown = condition.attributes & visitor.unavailable
         others = (clause for clause in condition.comparisons if clause.attribute not in unknown)
         if unknown and all(clause.holds(visitor) for clause in others):

@@ -240,6 +240,13 @@ class SettingState:
         return [(self, self.end), *self.end.returns.running]
 
     @property
+    def later_values(self) -> list[SettingState]:
+        """The values that temporary values will restore, and those that scheduled changes set."""
+        returning = [end.returns for _temporary, end in self.running]
+        scheduled = [change.sets for change in self.planned]
+        return returning + scheduled
+
+    @property
     def lasting(self) -> SettingState:
         """The state that remains when all temporary values have ended."""
         return self.end.returns.lasting if self.end else self

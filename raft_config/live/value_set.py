@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass, field
 from functools import partial
 from typing import Any, Final
@@ -110,12 +110,30 @@ class Loaded:
         _value, copy = self._copiers[id(value)]
         return copy()
 
-    def as_read(self, name: str, conditional: Conditional) -> Conditional:
+    def as_read(
+        self, name: str, conditional: Conditional, overlay: Mapping[str, Any] | None = None
+    ) -> Conditional:
         """Return the conditions for requests to use, wrapped to count reads if a guard needs it."""
         stored = self.stored_value(name)
-        if stored is None or f'"{ROLLOUT}":' not in stored.text:
+        if stored is not None and f'"{ROLLOUT}":' in stored.text:
+            conditional = _count_reads(name, conditional, stored.text)
+        return self.with_lists(conditional, overlay)
+
+    def with_lists(
+        self,
+        conditional: Conditional,
+        overlay: Mapping[str, Any] | None = None,
+        hidden: Collection[str] = (),
+    ) -> Conditional:
+        """Give the rules the named lists of this version, without which they cannot be evaluated.
+
+        `overlay` has the values that a test has overridden. The `hidden` lists count as missing.
+        """
+        if not conditional.segments:
             return conditional
-        return _count_reads(name, conditional, stored.text)
+        from .segments import bind_lists  # noqa: PLC0415 - most sites have no named list
+
+        return bind_lists(conditional, self, overlay or {}, hidden)
 
     def stored_value(self, name: str) -> Value | None:
         """The stored value, even if it is under a former name, or no longer declared."""

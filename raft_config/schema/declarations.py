@@ -208,6 +208,8 @@ def _with_clean_default(setting: Setting, *, is_checked: bool) -> Setting:
         )
     if setting.remove_after and setting.permanent:
         raise SchemaError("is permanent, and has a remove_after")
+    if setting.segment:
+        _check_segment(setting)
     if setting.secret and setting.public:
         raise SchemaError("is secret and public")
     if kind.stored == "file" and (setting.default is not None or setting.env or setting.secret):
@@ -227,6 +229,13 @@ def _with_clean_default(setting: Setting, *, is_checked: bool) -> Setting:
         raise SchemaError(f"has a default that is not valid: {problem}") from error
     is_translated = kind.stored == "json" and has_translation(setting.default)
     return setting if is_translated else replace(setting, default=cleaned)
+
+
+def _check_segment(setting: Setting) -> None:
+    if setting.secret:
+        raise SchemaError("is a segment, so it cannot be secret: its flags would reveal its items")
+    if setting.nullable or not setting.checks_items:
+        raise SchemaError("is a segment, so it needs a type like list[str], and cannot be None")
 
 
 def _without_validation(setting: Setting, value: object) -> object:

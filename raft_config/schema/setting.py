@@ -65,6 +65,7 @@ class DeclarationOptions(TypedDict, total=False):
     remove_after: date
     permanent: bool
     label: Text
+    segment: bool
 
 
 @dataclass(frozen=True)
@@ -87,6 +88,7 @@ class Setting(Cleaner[T]):
     After the day `remove_after`, the checks and the admin say that the setting is still there.
     A `permanent` one, such as a kill switch, is never reported as unused.
     `label` is its name in words, for the admin; it may be a translation.
+    A `segment` is a list that rules can name, as in "user listed in BETA".
     """
 
     default: T
@@ -105,6 +107,7 @@ class Setting(Cleaner[T]):
     remove_after: date | None = None
     permanent: bool = False
     label: Text = ""
+    segment: bool = False
 
     if TYPE_CHECKING:  # the type of the values follows from the default and `type`
 

@@ -8,34 +8,43 @@ from typing import Any
 from django.http import HttpRequest
 from django.utils.translation import gettext as _
 
+from ...schema import label_of
 from ...schema.conditions.localized import COMPARISONS
 from ...schema.conditions.operators import (
     EQUALITIES,
+    LISTED_IN,
     NAMING,
     OPERATORS,
+    SEGMENTS,
     TEXTS,
     Family,
     operators_of,
 )
-from ...writing.forecasting.advice import attributes
+from ...writing.forecasting.advice import attributes, visible_segments
 
 
 def vocabulary(request: HttpRequest) -> dict[str, Any]:
     """The template context for the builder. With `?text=1`, conditions are edited as text."""
     known_attributes = attributes()
+    segments = [(name, label_of(name)) for name in visible_segments(request.user)]
     attribute_data = []
     for attribute in known_attributes:
         # Choices are pairs: JavaScript would sort keys like "2".
         choices = sorted(attribute.choices.items(), key=lambda pair: pair[1])
-        attribute_data.append(asdict(attribute) | {"choices": choices})
+        operators = attribute.operators
+        if segments and "is" in operators:
+            operators += SEGMENTS
+        attribute_data.append(asdict(attribute) | {"choices": choices, "operators": operators})
     builder_data = {
         "attributes": attribute_data,
+        "segments": segments,
         "comparisons": dict(COMPARISONS),
         "operatorGroups": {
             "withoutValues": operators_of(Family.FLAG, Family.PROPERTY),
             "lists": [name for name, operator in OPERATORS.items() if operator.is_list],
             "equalities": EQUALITIES,
-            "naming": NAMING,
+            "naming": (*NAMING, LISTED_IN),
+            "withSegment": SEGMENTS,
             "texts": TEXTS,
         },
         "words": {

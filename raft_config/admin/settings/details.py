@@ -16,8 +16,9 @@ from django.utils.translation import gettext as _
 from ... import permissions
 from ...approvals import requests
 from ...history import records
-from ...history.states import current_states
+from ...history.states import current_states, segment_uses
 from ...live.cache import latest
+from ...live.segment_uses import SegmentUse, dependents, list_problems, same_for_everybody
 from ...live.setting_state import SettingState, is_take_back
 from ...rollouts.dismissals import TAKE_BACK_SECONDS, is_dismissed
 from ...rollouts.progress import RolloutStatus, status
@@ -52,6 +53,8 @@ class SettingDetails:
     changeable_ids: Collection[int] = ()
     """The scheduled changes, and ends of temporary values, that this user may change as a whole."""
     failed_request: FailedRequest | None = None
+    uses: Sequence[SegmentUse] = ()
+    """For a named list: the rules that name it, including those that this user may not view."""
 
     @property
     def name(self) -> str:
@@ -60,6 +63,11 @@ class SettingDetails:
     @property
     def label(self) -> str:
         return label_of(self.name)
+
+    @property
+    def dependents(self) -> list[tuple[str, str]]:
+        """The name and the label of each visible setting whose rules name this list."""
+        return [(name, label_of(name)) for name in dependents(self.name, self.uses, self.user)]
 
     @cached_property
     def can_edit(self) -> bool:
@@ -173,6 +181,8 @@ def named_setting(request: HttpRequest, *, for_visitors: bool = False) -> tuple[
     setting = permissions.viewable(request.user).get(name)
     if setting is None:
         raise not_found(_("No setting %r is declared here, or you may not see it.") % name)
+    if for_visitors and setting.segment and not offers_rules(name, setting):
+        raise not_found(same_for_everybody(name))
     if for_visitors and setting.is_secret:
         if setting.secret:
             raise not_found(f"{label_of(name)} {_('is secret, and so the same for everybody')}.")
@@ -181,6 +191,13 @@ def named_setting(request: HttpRequest, *, for_visitors: bool = False) -> tuple[
             % {"name": label_of(name)}
         )
     return name, setting
+
+
+def offers_rules(name: str, setting: Setting[Any]) -> bool:
+    """Whether its page has rules. A named list shows only those from before it became one."""
+    if setting.segment:
+        return latest().conditions_of(name) is not None
+    return not setting.is_secret
 
 
 def load_details(
@@ -202,7 +219,10 @@ def load_details(
         change_request.number for change_request in requests.waiting_for(user, waiting.values())
     }
     conditionals = {name: state.conditional for name, state in states.items() if state.conditional}
-    missing = missing_names(conditionals, user)
+    uses = []
+    if any(setting.segment for setting in settings.values()):
+        uses = [use for use in segment_uses(stored) if use.segment in settings]
+    missing = missing_names(conditionals, user, uses)
     changeable_ids: set[int] = set()
     if any(state.end or state.planned for state in states.values()):
         changeable_ids = _changeable_schedule_ids(stored, user)
@@ -220,7 +240,8 @@ def load_details(
             user=user,
             to_answer=to_answer,
             is_dismissed=name in last_changes and is_dismissed(last_changes[name], stored),
-            missing=missing.get(name, ()),
+            missing=[*list_problems(state), *missing.get(name, ())],
+            uses=[use for use in uses if use.segment == name],
             changeable_ids=changeable_ids,
             failed_request=failed.get(name),
         )

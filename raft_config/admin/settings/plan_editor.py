@@ -33,7 +33,7 @@ from ..forms.vocabulary import vocabulary
 from ..forms.why_and_when import Period
 from ..problems import PageProblem, not_stored
 from ..wording import MAX_NAMED, WORDING
-from .details import SettingDetails, load_details
+from .details import SettingDetails, load_details, offers_rules
 from .editor import Editor, EditorScope
 
 SEEN_SCHEDULE_ID: Final = "plan"
@@ -70,8 +70,8 @@ class ScheduledChangeEditor(Editor):
         self.has_started = row is not None and is_end(row)
         self.reason = typed_reason(row.note) if row else ""
         self.scheduled_values = _scheduled_values(row) if row else self.stored
-        has_secret = any(setting.is_secret for setting in settings.values())
-        has_rules = len(settings) == 1 and not has_secret
+        all_offer_rules = all(offers_rules(name, setting) for name, setting in settings.items())
+        has_rules = len(settings) == 1 and all_offer_rules
         form_class = ConditionsForm if has_rules else ValuesForm
         self.form = form_class(self.editable, self.scheduled_values, request.POST or None)
         if row is not None:

@@ -9,7 +9,7 @@ from django.utils.translation import ngettext
 
 from ...conf.translation import localized_message
 from ...exceptions import noop
-from ...schema import declared, resolve, stubs
+from ...schema import declared, present_names, resolve, stubs
 from ...schema.resolution import ignored_changes
 from ...state_machine import Origin, Rewrite, Scheduled
 from ...writing.answering.outcomes import WriteOutcome, write
@@ -60,6 +60,7 @@ def _stale(terminal: Terminal, options: Namespace) -> Exit:
     index = 0
     if options.prune:
         index = _rewrite(options, command if lines else None).index
+    lines += [_in_rules_line(old, names) for old, names in stale.in_rules.items()]
     if not index:
         terminal.answer(data, lines or [_("Nothing is stale")])
         return Exit.FOUND if lines else Exit.DONE
@@ -80,6 +81,8 @@ def _stale_data(stale: StaleNames) -> dict[str, object]:
     for name in stale.removed:
         if rows := stale.scheduled_for(name):
             scheduled[name] = [row.schedule_id for row in rows]
+    if stale.in_rules:
+        data["in_rules"] = stale.in_rules
     if scheduled:
         data["scheduled"] = scheduled
     if ignored := ignored_changes(stale.state.values):
@@ -107,6 +110,20 @@ def _stale_lines(stale: StaleNames) -> list[str]:
             lines.append(_ignored_line(name, stale))
     lines += [unsalted % name for name in stale.unsalted]
     return lines
+
+
+def _in_rules_line(old: str, names: list[str]) -> str:
+    if old in present_names():
+        text = _(
+            "%(old)s: the rules of %(names)s still use this former name. Keep renamed_from until "
+            "you have edited them"
+        )
+    else:
+        text = _(
+            "%(old)s: no longer declared, but the rules of %(names)s name it. --prune keeps it "
+            "until you have edited them"
+        )
+    return text % {"old": one_line(old), "names": ", ".join(names)}
 
 
 def _ignored_line(name: str, stale: StaleNames) -> str:

@@ -18,6 +18,7 @@ from ...checks.source.project_names import settings_named_in, wrong_names_in
 from ...checks.source.template_names import undeclared_in_template
 from ...conf import get_config
 from ...exceptions import noop
+from ...history.states import segment_uses
 from ...live.value_set import Loaded
 from ...models import Change
 from ...schema import declared, display
@@ -50,9 +51,10 @@ def _unused(terminal: Terminal, options: Namespace) -> Exit:
             hints.append({"place": place, "problem": problem})
 
     removable = [name for name, setting in declared().items() if not setting.permanent]
-    unnamed = [name for name in removable if name not in named]
     with one_version() as loaded:
         ages = dict(_flag_ages(loaded))
+        named |= {use.segment for use in segment_uses(loaded.stored)}
+    unnamed = [name for name in removable if name not in named]
     old_flags = {name for name, days in ages.items() if days >= options.days}
     settled = {name: ages[name] for name in removable if name in old_flags}
 

@@ -3,7 +3,7 @@
 `operators` has the table of all comparisons. `conditional` defines the syntax of conditions and
 evaluates them, using `comparisons` and `operands`. `checks` rejects conditions that cannot work as
 written, `mistakes` guesses what a suspicious condition was meant to say, and `phrases` describes
-conditions in the words of `localized`.
+conditions in the words of `localized`. `segments` gives rules the named lists that they use.
 """
 
 from .conditional import SHARE, Clause, Condition, Conditional, for_everybody, parse_condition

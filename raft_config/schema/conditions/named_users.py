@@ -11,14 +11,15 @@ from collections.abc import Collection, Iterator
 from ...exceptions import SchemaError
 from .checks import is_disjoint, is_within
 from .conditional import Condition, Conditional
-from .operators import NAMING
+from .operators import LISTED_IN, NAMING
 from .redundancy import MAX_COMPARED
 
 
 def names_users(condition: Condition) -> bool:
     """Whether the condition holds only for users that it lists."""
     return any(
-        clause.attribute == "user" and clause.operator in NAMING for clause in condition.clauses
+        clause.attribute == "user" and clause.operator in (*NAMING, LISTED_IN)
+        for clause in condition.clauses
     )
 
 

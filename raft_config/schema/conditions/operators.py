@@ -31,6 +31,8 @@ class Family(Enum):
     """Operands that `Operands.occur_in` looks up in the value's text: `test(text, operand)`."""
     ORDER = auto()
     """One limit, parsed as the value's type: `test(value, limit)`."""
+    SEGMENT = auto()
+    """The name of one list setting. `segments.BoundClause` looks the value up in its items."""
     OTHER = auto()
     """`test(value, operand)` for each of the attribute's values, and each operand as it was typed.
 
@@ -65,7 +67,12 @@ class Comparison(NamedTuple):
     """For an order: the one that excludes it. It is no negation: neither holds without a value."""
 
 
+def _needs_its_list(_value: object, name: str) -> bool:
+    raise LookupError(f"The rule was not given the list {name}: see Loaded.with_lists.")
+
+
 HAS_VALUE: Final = "has a value"
+LISTED_IN: Final = "listed in"
 _IS_NOT: Final = Operator(
     "is not",
     _("is not"),
@@ -169,6 +176,13 @@ COMPARISONS: Final = (
             "has no value", _("has no value"), since=5, spellings=("does not exist",)
         ),
     ),
+    # The labels have no "is": "user is listed in BETA" has always compared with a text.
+    Comparison(
+        Operator(LISTED_IN, _("listed in"), since=6),
+        Family.SEGMENT,
+        test=_needs_its_list,
+        negation=Operator("not listed in", _("not listed in"), since=6),
+    ),
 )
 
 
@@ -230,6 +244,7 @@ def pattern_of(spellings: Iterable[str]) -> str:
 EQUALITIES: Final = operators_of(Family.EQUALITY)
 NAMING: Final = tuple(name for name in EQUALITIES if name not in NEGATIONS)
 """The operators that hold only for the values that they list."""
+SEGMENTS: Final = operators_of(Family.SEGMENT)
 SUBSTRINGS: Final = operators_of(Family.SUBSTRING)
 TEXTS: Final = (*EQUALITIES, *SUBSTRINGS)
 """The operators whose operands are literal texts."""

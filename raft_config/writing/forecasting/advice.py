@@ -7,7 +7,7 @@ be the string "over 65".
 from __future__ import annotations
 
 import difflib
-from collections.abc import Collection, Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from itertools import chain, islice
@@ -25,17 +25,22 @@ from ...core.state import PROTOCOL_VERSION
 from ...exceptions import RaftConfigError
 from ...live.attribute_checks import attribute_names
 from ...live.attributes import ATTRIBUTES, user_model
+from ...live.segment_uses import is_visible
 from ...live.visitors import is_node_built_in
 from ...node.node import get_node
-from ...schema import Conditional, SchemaError, shorten
+from ...schema import Conditional, SchemaError, declared, shorten
 from ...schema.conditions import Clause
 from ...schema.conditions.conditional import EXACT, FLAGS, NODE
 from ...schema.conditions.localized import LABELS
 from ...schema.conditions.mistakes import guess_intended_condition, is_pattern
 from ...schema.conditions.operators import (
     EQUALITIES,
+    LISTED_IN,
+    NEGATED,
+    NEGATIONS,
     OPERATORS,
     ORDERS,
+    SEGMENTS,
     TEXTS,
     Family,
     operators_of,
@@ -77,8 +82,9 @@ def attributes() -> list[VisitorAttribute]:
             can_share=name == NODE,
         )
         available.append(attribute)
+    operators = tuple(name for name in OPERATORS if name not in SEGMENTS)
     for name in sorted(own):
-        attribute = VisitorAttribute(name, label=name, operators=tuple(OPERATORS), can_share=True)
+        attribute = VisitorAttribute(name, label=name, operators=operators, can_share=True)
         available.append(attribute)
     return available
 
@@ -113,8 +119,30 @@ def warnings_about(value: Any, reader: Any = None) -> list[str]:
         about_types = list(type_warnings(clauses))
     except (SchemaError, DatabaseError):  # the write itself reports these
         return []
-    about_operands = (text for clause in clauses for text in _operand_warnings(clause, known))
+    segments = visible_segments(reader)
+    about_operands = (
+        text for clause in clauses for text in _operand_warnings(clause, known, segments)
+    )
     return list(islice(chain(about_operands, about_types), MAX_WARNINGS))
+
+
+def warnings_about_items(attribute: str, items: Sequence[str], reader: Any = None) -> list[str]:
+    """Warn of the items of a named list that are not known values of the attribute."""
+    try:
+        known = _known_values([Clause(attribute, "is one of", tuple(items))], reader)
+    except DatabaseError:  # the write itself reports it
+        return []
+    if not _has_known_values(attribute, known):
+        return []
+    choices = known[attribute]
+    unknown = (item for item in items if not _is_among(attribute, item, choices))
+    return [_unknown_warning(attribute, item, choices) for item in islice(unknown, MAX_WARNINGS)]
+
+
+def visible_segments(reader: Any) -> list[str]:
+    """The named lists that `reader` may view; all of them for None."""
+    segments = [name for name, setting in declared().items() if setting.segment]
+    return [name for name in segments if is_visible(name, reader)]
 
 
 def _known_values(clauses: Collection[Clause], reader: Any) -> dict[str, dict[str, str]]:
@@ -123,7 +151,7 @@ def _known_values(clauses: Collection[Clause], reader: Any) -> dict[str, dict[st
     known = {name: _choices(name) for name in tested - {"user"}}
     usernames: list[str] = []
     for clause in clauses:
-        if clause.attribute == "user":
+        if clause.attribute == "user" and not clause.segment:
             usernames += clause.operands
     if usernames and user_model() and (reader is None or permissions.sees_users(reader)):
         spellings = (form for name in usernames for form in (name, name.lower(), name.title()))
@@ -150,9 +178,15 @@ def users_among(names: Iterable[str]) -> dict[str, str]:
     return {str(username): str(username) for username in existing}
 
 
-def _operand_warnings(clause: Clause, known: Mapping[str, Mapping[str, str]]) -> Iterator[str]:
+def _has_known_values(attribute: str, known: Mapping[str, Mapping[str, str]]) -> bool:
+    return bool(known.get(attribute)) or (attribute in EXACT and attribute in known)
+
+
+def _operand_warnings(
+    clause: Clause, known: Mapping[str, Mapping[str, str]], segments: Sequence[str]
+) -> Iterator[str]:
     choices = known.get(clause.attribute, {})
-    is_listed = bool(choices) or (clause.attribute in EXACT and clause.attribute in known)
+    is_listed = _has_known_values(clause.attribute, known)
     for position, operand in enumerate(clause.operands):
         if clause.operator in ORDERS:
             try:
@@ -164,14 +198,30 @@ def _operand_warnings(clause: Clause, known: Mapping[str, Mapping[str, str]]) ->
         if clause.operator not in TEXTS or _is_among(clause.attribute, operand, choices):
             continue
         excerpt = _excerpt(clause, position)
-        meant = guess_intended_condition(excerpt, operand)
+        meant = _rule_for_list(clause, segments) or guess_intended_condition(excerpt, operand)
         if meant or is_pattern(operand):
             yield _literal_text_warning(excerpt, operand, meant, is_excerpt=excerpt != clause)
             return
         if is_listed and clause.operator in EQUALITIES:
-            text = _("“%(text)s” is not a known %(attribute)s on this node.")
-            closest = _closest_choice(clause.attribute, operand, choices)
-            yield text % {"text": operand, "attribute": clause.attribute} + _hint(closest)
+            yield _unknown_warning(clause.attribute, operand, choices)
+
+
+def _unknown_warning(attribute: str, operand: str, choices: Mapping[str, str]) -> str:
+    text = _("“%(text)s” is not a known %(attribute)s on this node.")
+    closest = _closest_choice(attribute, operand, choices)
+    return text % {"text": operand, "attribute": attribute} + _hint(closest)
+
+
+def _rule_for_list(clause: Clause, segments: Sequence[str]) -> str:
+    """What "user is in BETA" probably means, although it compares with the text "in BETA"."""
+    if len(clause.operands) != 1 or clause.operator not in EQUALITIES:
+        return ""
+    last_word = clause.operands[0].rpartition(" ")[2]
+    name = last_word.lstrip("@$")
+    if name not in segments:
+        return ""
+    operator = NEGATED[LISTED_IN] if clause.operator in NEGATIONS else LISTED_IN
+    return str(Clause(clause.attribute, operator, (name,)))
 
 
 def _literal_text_warning(clause: Clause, operand: str, meant: str, *, is_excerpt: bool) -> str:

@@ -48,6 +48,7 @@ from .rule_warnings import (
     unreadable_rule_warnings,
     who_keeps_new_value,
 )
+from .segment_effects import list_consequences, new_use_warnings, uses_with
 from .trial import Present, Trial, run_trial
 
 _rollout_requirement: Callable[[Rollout, str], str] = hook("rollout_requirement")
@@ -87,6 +88,9 @@ def effects_of(
         consequences += change.visitor_warnings(keeps_conditions=name in kept_conditions)
         if name in typed_conditions:
             consequences += change.condition_warnings(reader)
+        if change.after.setting and change.after.setting.segment:
+            uses = uses_with(command.values, present)
+            consequences += list_consequences(change.replaced, change.after, uses, reader, wording)
         consequences += change.next_value()
         overlap_warnings = chain(change.cut_short(), change.dropped_end(), change.overwritten())
         consequences += islice(overlap_warnings, 1)  # all three describe the same overlap
@@ -370,6 +374,7 @@ class _Change:
             warnings = warnings_about_steps(steps, reader)
         else:
             warnings = warnings_about(self.after.conditional, reader)
+        warnings += new_use_warnings(self.replaced, self.after, self.command.values, reader)
         for warning in warnings:
             yield Consequence(ConsequenceKind.DOUBTFUL_CONDITION, self.name, warning)
 

@@ -68,9 +68,11 @@ class ConsequenceKind(StrEnum):
     REDUNDANT_CHANGE = "redundant_change"
     """A scheduled change makes no difference, because an earlier one sets the same value."""
     DOUBTFUL_ITEM = "doubtful_item"
-    """An item of a list has a different type from the items of the default."""
+    """An item of a list has another type than those of the default, or names nobody."""
     DOUBTFUL_SECRET = "doubtful_secret"  # noqa: S105 - not a password
     """A secret begins or ends with white space, or becomes empty."""
+    DEPENDENTS = "dependents"
+    """The rules of other settings name this list."""
     NOT_ON_TIME = "not_on_time"
     """No driver runs on this node, so a scheduled change would be late."""
     MUTED = "muted"
@@ -89,6 +91,7 @@ _INTENDED: Final = frozenset(
         ConsequenceKind.ROLLOUT,
         ConsequenceKind.RETURNS,
         ConsequenceKind.TIMELINE,
+        ConsequenceKind.DEPENDENTS,
     }
 )
 

@@ -18,6 +18,9 @@ from ... import permissions
 from ...exceptions import ConfigurationError, SchemaError
 from ...live.attribute_checks import attribute_names
 from ...live.attributes import ATTRIBUTES
+from ...live.cache import latest
+from ...live.segment_uses import SegmentUse
+from ...live.segments import find_list
 from ...schema import Conditional, shorten
 from ...schema.conditions.conditional import EXACT, SHARE, WAFFLE_COOKIE
 from ...schema.conditions.operators import EQUALITIES
@@ -28,12 +31,17 @@ MAX_LENGTH: Final = 60
 _OWN: Final = "attribute"
 
 
-def missing_names(values: Mapping[str, Conditional], reader: Any = None) -> dict[str, list[str]]:
+def missing_names(
+    values: Mapping[str, Conditional], reader: Any = None, uses: Iterable[SegmentUse] = ()
+) -> dict[str, list[str]]:
     """Map each setting whose rules use missing names to sentences that list those names.
 
+    The items of the named lists in `uses` are checked too, and reported under the list's name.
     Users are looked up only if `reader` may see users, or is None.
     """
     used = {setting: _names_by_kind(value) for setting, value in values.items()}
+    in_lists = names_in_lists(uses)
+    used |= in_lists
     missing: dict[str, set[str]] = {}
     for kind in ("group", "user", _OWN):
         names = {name for by_kind in used.values() for name in by_kind.get(kind, ())}
@@ -49,8 +57,19 @@ def missing_names(values: Mapping[str, Conditional], reader: Any = None) -> dict
         for kind, absent in missing.items():
             listed = [name for name in by_kind.get(kind, ()) if name in absent]
             if listed:
-                sentences.setdefault(setting, []).append(_sentence(kind, listed))
+                sentence = _sentence(kind, listed, is_list=setting in in_lists)
+                sentences.setdefault(setting, []).append(sentence)
     return sentences
+
+
+def names_in_lists(uses: Iterable[SegmentUse]) -> dict[str, dict[str, list[str]]]:
+    """For each list that rules compare with users or groups: its items, under that attribute."""
+    names: dict[str, dict[str, list[str]]] = {}
+    for use in uses:
+        named_list = find_list(use.segment, latest())
+        if named_list and use.attribute in EXACT:
+            names.setdefault(use.segment, {})[use.attribute] = named_list.texts
+    return names
 
 
 def _names_by_kind(value: Conditional) -> dict[str, list[str]]:
@@ -83,12 +102,15 @@ def _existing(kind: str, names: set[str]) -> Iterable[str]:
     return groups
 
 
-def _sentence(kind: str, names: list[str]) -> str:
+def _sentence(kind: str, names: list[str], *, is_list: bool) -> str:
     texts = {
         "group": _("Its rules name groups that do not exist on this site: %s."),
         "user": _("Its rules name users who do not exist on this site: %s."),
         _OWN: _("Its rules name attributes that visitors do not have: %s."),
     }
+    if is_list:
+        texts["group"] = _("It lists groups that do not exist on this site: %s.")
+        texts["user"] = _("It lists users who do not exist on this site: %s.")
     quoted = [_("“%s”") % shorten(name, MAX_LENGTH) for name in names[:MAX_NAMED]]
     if len(names) > MAX_NAMED:
         quoted.append("…")

@@ -13,6 +13,7 @@ from django.db.models import Q
 
 from ...conf import get_config
 from ...history import records
+from ...live.segment_uses import uses_in
 from ...models import Change
 from ...node.upkeep import salted_texts
 from ...schema import SchemaError, declared, present_names
@@ -53,6 +54,8 @@ class StaleNames:
     """The settings whose shares have no stored salt, and so depend on a declared former name."""
     texts: dict[str, str]
     """The `Rewrite.texts` that add the salt to the `unsalted` settings."""
+    in_rules: dict[str, list[str]]
+    """Maps each former or undeclared name of a list to the settings whose rules still use it."""
 
     def scheduled_for(self, name: str) -> list[Scheduled]:
         """The scheduled changes from which pruning removes this name, the earliest first."""
@@ -74,6 +77,8 @@ def find_stale() -> StaleNames:
         used.update(names)
         if not isinstance(read_scheduled(row), ChangeRequest):
             removable.update(names)
+    in_rules = _stale_names_in_rules(state)
+    removable -= in_rules.keys()
     texts = salted_texts(state)
     unsalted = {name for name, text in state.texts() if text_key(name, text) in texts}
     undeclared = [name for name in removable if setting_of(name) is None and not is_internal(name)]
@@ -83,7 +88,16 @@ def find_stale() -> StaleNames:
         renamed={name: current_names[name] for name in sorted(used & current_names.keys())},
         unsalted=sorted(unsalted & declared().keys()),
         texts=texts,
+        in_rules=in_rules,
     )
+
+
+def _stale_names_in_rules(state: State) -> dict[str, list[str]]:
+    settings: dict[str, set[str]] = {}
+    for use in uses_in(state.texts()):
+        if use.spelling not in declared():
+            settings.setdefault(use.spelling, set()).add(use.name)
+    return {spelling: sorted(settings[spelling]) for spelling in sorted(settings)}
 
 
 @dataclass(frozen=True, slots=True)

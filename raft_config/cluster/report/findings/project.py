@@ -69,6 +69,15 @@ MISSING_NAMES: Final = warning(
 """[Rules](../flags/conditions.md#conditions) use names, so renaming a group, a user or an attribute
 takes the value from them. Do not remove a name that exists on another node of the cluster.
 """
+UNFIT_LIST: Final = warning(
+    "unfit-list",
+    noop("The rules of %(name)s do not fit the declarations. %(problem)s"),
+    noop("Correct the declaration of the list, or edit these rules, also in scheduled changes."),
+)
+"""A declaration was changed after a rule had begun to use a [named list](../flags/named-lists.md).
+The rule keeps working for as long as the list is stored. Do not leave a flag with approval on a
+list without it: the list's editors would steer the flag alone.
+"""
 NAMES_NOT_CHECKED: Final = replace(
     MISSING_NAMES,
     text=noop("The site's database does not answer, so the names in rules were not checked."),
