@@ -129,7 +129,10 @@ def remove_from_flag(
     comment: str = "",
     **options: Unpack[ListOptions],
 ) -> bool:
-    """The opposite of `add_to_flag`. Another rule may still give the flag to these visitors."""
+    """The opposite of `add_to_flag`. Another rule may still give the flag to these visitors.
+
+    It raises InvalidCommandError if a named list does so, as in "customer listed in BETA: on".
+    """
     return _edit_list(
         flag, attribute, values, {"user": user, "comment": comment, **options}, adds=False
     )

@@ -9,7 +9,7 @@ from django.utils.html import format_html
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_lazy
 
-from ..history.comparison import DisplayValue, RuleKey, Side, edited_rules
+from ..history.comparison import DisplayValue, RuleKey, Side, edited_rules, splitter_for
 from ..schema.conditions.phrases import phrase
 from ..schema.differences import NEW, OLD, SAME, Part, difference
 from .differences import inline_difference
@@ -85,7 +85,8 @@ def _kept_line(old_rule: RuleKey, new_rule: RuleKey, old: Side, new: Side) -> Ru
     new_value = new.rules[new_rule]
     if old_rule == new_rule:
         return _value_line(phrase(new_rule.condition), old_value, new_value)
-    who = difference(phrase(old_rule.condition), phrase(new_rule.condition))
+    split = splitter_for(old_rule.condition, new_rule.condition)
+    who = difference(phrase(old_rule.condition), phrase(new_rule.condition), split)
     return RuleLine("changed", who, [Part(SAME, new_value.text)])
 
 
@@ -100,4 +101,4 @@ def _base_line(old: Side, new: Side) -> RuleLine:
 def _value_line(who: str, old: DisplayValue, new: DisplayValue) -> RuleLine:
     if old.key == new.key:
         return RuleLine("same", [Part(SAME, who)], [Part(SAME, new.text)])
-    return RuleLine("changed", [Part(SAME, who)], difference(old.text, new.text))
+    return RuleLine("changed", [Part(SAME, who)], difference(old.text, new.text, new.splitter))

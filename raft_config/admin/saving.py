@@ -255,17 +255,25 @@ class SavingView:
         for warning in effects.warning_consequences:
             text = raft_dates(warning.text)
             if warning.earlier_schedule_id:
-                url = self._cancel_url(warning.earlier_schedule_id)
+                url = self._schedule_url("cancel", warning.earlier_schedule_id)
                 text = _with_link(text, url, _("Cancel the earlier change"))
+            if warning.kind is ConsequenceKind.EDIT_UNDONE:
+                text = self._with_link_to_schedule(text, warning.later_schedule_id)
             messages.warning(self.request, text)
         return effects
 
-    def _cancel_url(self, schedule_id: int) -> str | None:
-        """The page that cancels a scheduled change; None if this user cannot cancel it."""
+    def _with_link_to_schedule(self, text: str, schedule_id: int) -> str:
+        if url := self._schedule_url("edit", schedule_id):
+            return _with_link(text, url, _("Edit the scheduled change"))
+        url = self.page.link(ScheduledChange, "changelist")
+        return _with_link(text, url, _("See what is scheduled"))
+
+    def _schedule_url(self, route: str, schedule_id: int) -> str | None:
+        """The page that edits or cancels a scheduled change; None if this user may not do that."""
         user = self.request.user
         for row in history.scheduled():
             if row.schedule_id == schedule_id and permissions.may_change_all(user, row.values):
-                return self.page.link(ScheduledChange, "cancel", schedule_id=schedule_id)
+                return self.page.link(ScheduledChange, route, schedule_id=schedule_id)
         return None
 
     def effect(self, effects: EffectsInWords) -> str:

@@ -140,6 +140,12 @@ class CaseSerializer(StrictSerializer):
     value = s.JSONField(allow_null=True)
 
 
+class ItemsSerializer(RequestNoteSerializer):
+    items = s.ListField(child=s.JSONField(), help_text="The items, or the names for a flag.")
+    remove = Flag(required=False, help_text="Remove them, instead of adding them.")
+    attribute = Text("Only for a flag: what its rule lists, such as `user`.")
+
+
 class RequestScheduleSerializer(RequestNoteSerializer):
     apply_at = Instant(
         required=False, help_text="An instant with its offset: store the change now, apply it then."

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from contextlib import AbstractContextManager
 from dataclasses import asdict
+from functools import partial
 from typing import Any, Final
 
 from django.db import Error as DatabaseFailure
@@ -22,6 +23,8 @@ from ..schema import declared
 from ..schema.fields import choice_keys
 from ..schema.formatting import json_value
 from ..state_machine import Record
+from ..writing.planning.list_edits import current_edit
+from ..writing.planning.list_items import plan_items
 from ..writing.planning.plan import ChangePlan, plan_switch
 from . import answers, etags, inputs, writes
 from .base import SettingsView, uncached
@@ -132,6 +135,24 @@ class SettingDetailView(WritingView):
         expected = writes.expected_for_one(request, name, self.query.get("expected"))
         plan = ChangePlan({}, (name,), expected=expected)
         return self.submit(lambda: plan, conflict_status=writes.conflict_status(request))
+
+
+class ItemsView(WritingView):
+    @operation("edit_items", answers.WrittenSerializer, 404, body=inputs.ItemsSerializer)
+    def post(self, request: Request, name: str) -> Response:
+        """Add items to a list or names to a flag, or remove them. The others are kept."""
+        self.require_known_and_changeable(name)
+        items = self.body["items"]
+        attribute = self.body.get("attribute", "")
+        adds = not self.body.get("remove")
+        plan_edit = partial(plan_items, name, items, attribute, adds=adds, reader=request.user)
+        if self.is_dry_run:
+            self.catch_up()
+            edit = plan_edit()
+            edit.validate()
+            return self.preview(edit)
+        outcome = self.write(lambda: current_edit(name, plan_edit, self.author))
+        return self.outcome_response(outcome)
 
 
 class SwitchOffView(WritingView):

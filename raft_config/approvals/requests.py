@@ -18,6 +18,7 @@ from .. import permissions
 from ..exceptions import (
     ApprovalRefusedError,
     ConflictError,
+    HistoryUnavailableError,
     StaleRequestError,
     noop,
 )
@@ -25,6 +26,7 @@ from ..history import records
 from ..history.states import pending
 from ..history.timeline_text import PLAIN, Wording, requested_period_in_words
 from ..live.cache import latest
+from ..live.setting_state import state_in
 from ..live.tracebacks import hides_secrets
 from ..models import MAX_COMMENT_CHARACTERS
 from ..schema import declared, label_of
@@ -49,6 +51,7 @@ from ..writing.forecasting.consequences import (
     cancellation_in_words,
     muted_warnings,
 )
+from ..writing.forecasting.differences import Difference
 from ..writing.forecasting.trial import Present
 from ..writing.sending import delivery
 from .requested_change import plan_request
@@ -132,6 +135,25 @@ def effects_of_request(
     """
     names = request.names if reader is None else visible_names(reader, request)
     return plan_request(request).only(names).effects(reader, wording, present)
+
+
+def differences_when_filed(request: ChangeRequest) -> list[Difference]:
+    """What the author of an outdated request wanted to change; [] if that is not known.
+
+    Compared with the current values, the request would seem to remove what was added since.
+    """
+    command = request.command
+    if isinstance(command, CancelSchedule) or command.apply_at or command.switch:
+        return []
+    try:
+        texts = records.under_present_names(records.texts_at(request.number))
+    except HistoryUnavailableError:
+        return []
+    differences = []
+    for name, text in request.texts.items():
+        before = state_in(name, texts.get(name))
+        differences.append(Difference(name, before.value_text, text))
+    return differences
 
 
 def consequences_of(number: int, reader: Any = None, wording: Wording = PLAIN) -> list[Consequence]:

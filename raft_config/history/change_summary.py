@@ -27,8 +27,8 @@ from ..schema import MASK, Setting, display, shorten
 from ..schema.conditions import Clause, Condition
 from ..schema.conditions.conditional import quoted_operand
 from ..schema.conditions.phrases import audience, phrase, quoted_if_word, short_list
-from ..schema.differences import NEW, OLD, SAME, Part, difference, shortened
-from .comparison import MAX_SHORT, DisplayValue, Side, edited_rules, side_of
+from ..schema.differences import NEW, OLD, SAME, Part, Splitter, difference, shortened, words_in
+from .comparison import MAX_SHORT, DisplayValue, Side, edited_rules, side_of, splitter_for
 
 MAX_EDITED_LIST: Final = 36
 """How many characters of an edited list are enough to tell which list it is: one UUID."""
@@ -306,9 +306,8 @@ class _Summarizer:
     def _describe_edit(self, old: Condition, new: Condition) -> _Statement:
         """Describe a rule that has the same value, but a different share or different operands."""
         if old.comparisons != new.comparisons or old.share_of != new.share_of:
-            return _Statement(
-                _("rule %(change)s"), {"change": self._format_difference(phrase(old), phrase(new))}
-            )
+            change = self._format_difference(phrase(old), phrase(new), splitter_for(old, new))
+            return _Statement(_("rule %(change)s"), {"change": change})
         facts = {"change": self._format_difference(_share_phrase(old), _share_phrase(new))}
         if not new.comparisons:
             return _Statement(_("share %(change)s"), facts)
@@ -337,7 +336,7 @@ class _Summarizer:
             by_item = list(self._describe_items(old, new))
         if by_item:
             yield from by_item
-        elif parts := _long_difference(old.text, new.text):
+        elif parts := _long_difference(old.text, new.text, new.splitter):
             yield _Statement("%(change)s", {"change": self.style.by_word(parts)})
         else:
             first, second = self.style.pair(old.text, new.text)
@@ -370,8 +369,8 @@ class _Summarizer:
             return ", ".join(map(quoted_if_word, texts))
         return written
 
-    def _format_difference(self, old: str, new: str) -> str:
-        if parts := _long_difference(old, new):
+    def _format_difference(self, old: str, new: str, split: Splitter = words_in) -> str:
+        if parts := _long_difference(old, new, split):
             return self.style.by_word(parts)
         return self.style.between(*self.style.pair(old, new))
 
@@ -410,11 +409,11 @@ def _share_phrase(rule: Condition) -> str:
     return phrase(Condition(shares))
 
 
-def _long_difference(old: str, new: str) -> list[Part]:
+def _long_difference(old: str, new: str, split: Splitter) -> list[Part]:
     """The difference between two values if they are long and similar; otherwise an empty list."""
     if max(len(old), len(new)) <= MAX_SHORT:
         return []
-    parts = difference(old, new)
+    parts = difference(old, new, split)
     return parts if any(part.kind == SAME for part in parts) else []
 
 

@@ -13,6 +13,8 @@ from django.utils.translation import gettext as _
 
 from ..schema import Conditional, SchemaError, Setting, for_everybody, setting_of
 from ..schema.conditions import Condition
+from ..schema.conditions.phrases import phrase
+from ..schema.differences import Splitter, items_in, words_in
 from ..schema.formatting import written_text
 
 MAX_COMPARED_RULES: Final = 20
@@ -37,6 +39,11 @@ class DisplayValue:
     def text(self) -> str:
         """Formatted lazily, because two long lists are compared by their items instead."""
         return self.write()
+
+    @property
+    def splitter(self) -> Splitter:
+        """For `difference`: a list is compared by whole items."""
+        return words_in if self.items is None else items_in
 
     @property
     def is_long(self) -> bool:
@@ -91,6 +98,23 @@ def decoded_side(write: WriteValue, setting: Setting[Any], decoded: Any) -> Side
         rules[RuleKey(condition, occurrences[condition])] = for_display(value)
     base = for_display(for_everybody(decoded))
     return Side(base, rules, salt=decoded.salt if decoded.has_shares else "")
+
+
+def splitter_for(old: Condition, new: Condition) -> Splitter:
+    """For the `difference` between the phrases of two conditions: it keeps each name whole."""
+    pieces = {phrase(condition): _pieces_of(condition) for condition in (old, new)}
+    return pieces.__getitem__
+
+
+def _pieces_of(condition: Condition) -> list[str]:
+    pieces = []
+    rest = phrase(condition)
+    for clause in condition.comparisons:
+        before, written, rest = rest.partition(clause.phrase)
+        pieces += words_in(before + written.removesuffix(clause.listed))
+        if written:  # a translation may have changed the order of the clauses
+            pieces += items_in(clause.listed)
+    return pieces + words_in(rest)
 
 
 def lost_rules(old: Side, new: Side) -> set[RuleKey]:

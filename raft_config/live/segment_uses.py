@@ -34,7 +34,7 @@ class SegmentUse(NamedTuple):
 
 def uses_in(texts: Iterable[tuple[str, str | None]]) -> list[SegmentUse]:
     """The distinct uses in these pairs of a setting's name and an encoded value."""
-    uses = set()
+    uses: set[SegmentUse] = set()
     for name, text in texts:
         # The first test is for speed: most values need not be decoded.
         if text and LISTED_IN in text and setting_of(name):

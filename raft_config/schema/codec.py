@@ -455,7 +455,7 @@ class Cleaner(Codec[T]):
         """Parse and clean user input, such as a command line argument. Raises ValidationError."""
         with self._masking_errors(text):
             if self.kind.stored == "json":
-                return self._clean(self._parse_json_input(text), offline=offline)[0]
+                return self._clean(self.parse_json_input(text), offline=offline)[0]
             # None is written as an empty string, but people may type the word.
             is_none = (
                 self.nullable
@@ -471,7 +471,7 @@ class Cleaner(Codec[T]):
                     raise error from None
                 return self._clean(value, offline=offline)[0]
 
-    def _parse_json_input(self, text: str) -> Any:
+    def parse_json_input(self, text: str) -> Any:
         """Parse JSON input. A simple list may also be written as plain items, as in the admin."""
         text = schema.list_input.without_empty_word(self, text)
         if schema.list_input.takes_items(self) and not schema.lists.is_json(text):

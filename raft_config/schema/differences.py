@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from difflib import SequenceMatcher
 from typing import Any, Final, NamedTuple
 
@@ -13,6 +13,8 @@ from django.utils.safestring import SafeString
 from django.utils.translation import gettext as _
 
 from .strict_json import is_same_value
+
+Splitter = Callable[[str], list[str]]
 
 SAME: Final = "same"
 OLD: Final = "old"
@@ -43,8 +45,20 @@ class Part(NamedTuple):
         return format_html(MARKS[self.kind], self.text)
 
 
-def difference(old: str, new: str) -> list[Part]:
-    """Return an inline diff, or a whole replacement if a diff would be confusing."""
+def words_in(text: str) -> list[str]:
+    return re.findall(r"\w+|\s+|[^\w\s]", text)
+
+
+def items_in(text: str) -> list[str]:
+    """Split a written list into its items and what stands between them."""
+    return re.findall(r'"[^"]*"|,\s*|[\[\]\n]|[^,\[\]\n]+', text)
+
+
+def difference(old: str, new: str, split: Splitter = words_in) -> list[Part]:
+    """Return an inline diff, or a whole replacement if a diff would be confusing.
+
+    `split` divides a text into the pieces that are compared, and marked only as a whole.
+    """
     whole = [Part(OLD, old), Part(NEW, new)]
     has_file = isinstance(old, SafeString) or isinstance(new, SafeString)
     if old == new or has_file or max(len(old), len(new)) <= SHORT_CHARACTERS:
@@ -55,7 +69,7 @@ def difference(old: str, new: str) -> list[Part]:
     shorter = min(old, new, key=len)
     if len(shorter) <= SHORT_CHARACTERS and " " not in shorter:
         return whole  # a short word like “on” may occur in the other value by chance
-    parts = _by_word(old, new)
+    parts = _by_word(split(old), split(new))
     common = sum(len(part.text) for part in parts if part.kind == SAME)
     return parts if 2 * common >= min(len(old), len(new)) else whole
 
@@ -110,8 +124,7 @@ def _by_key(old: dict[str, Any], new: dict[str, Any], prefix: str = "") -> Itera
             yield Part(NEW, json.dumps(after, ensure_ascii=False))
 
 
-def _by_word(old: str, new: str) -> list[Part]:
-    before, after = (re.findall(r"\w+|\s+|[^\w\s]", text) for text in (old, new))
+def _by_word(before: list[str], after: list[str]) -> list[Part]:
     limit = min(len(before), len(after))
     prefix_length = 0
     while prefix_length < limit and before[prefix_length] == after[prefix_length]:

@@ -158,6 +158,28 @@ class DeclaredConfig(Reader):
         check_options("config.compare_and_set", options, ValueOptions)
         return proposals.compare_and_set(name, old_value, new_value, options)
 
+    @hides_secrets
+    def _add_items(self, name: str, *items: Any, **options: Unpack[Options]) -> bool:
+        """Append the items that a list does not have yet; return whether there was one.
+
+        What others add or remove at the same time is kept. Raises InvalidCommandError for a secret,
+        for a list with rules, during a temporary value, and if a scheduled change would undo it.
+        """
+        from .answering.options import Options, check_options
+        from .planning.list_items import edit_items
+
+        check_options("config.add_items", options, Options)
+        return edit_items(name, items, options, adds=True)
+
+    @hides_secrets
+    def _remove_items(self, name: str, *items: Any, **options: Unpack[Options]) -> bool:
+        """The opposite of `add_items`; return whether the list had one of the items."""
+        from .answering.options import Options, check_options
+        from .planning.list_items import edit_items
+
+        check_options("config.remove_items", options, Options)
+        return edit_items(name, items, options, adds=False)
+
     def _revert(
         self, index: int | Answer, *, force: bool = False, **options: Unpack[Options]
     ) -> int | None:
@@ -353,6 +375,20 @@ class DeclaredConfig(Reader):
         check_options("config.aresume", options, SettingOptions, tolerated=_TIMES)
         return await sync_to_async(self._resume)(name, *more_names, **options)
 
+    @hides_secrets
+    async def _aadd_items(self, name: str, *items: Any, **options: Unpack[Options]) -> bool:
+        from .answering.options import Options, check_options
+
+        check_options("config.aadd_items", options, Options)
+        return await sync_to_async(self._add_items)(name, *items, **options)
+
+    @hides_secrets
+    async def _aremove_items(self, name: str, *items: Any, **options: Unpack[Options]) -> bool:
+        from .answering.options import Options, check_options
+
+        check_options("config.aremove_items", options, Options)
+        return await sync_to_async(self._remove_items)(name, *items, **options)
+
     async def _arevert(
         self, index: int | Answer, *, force: bool = False, **options: Unpack[Options]
     ) -> int | None:
@@ -377,6 +413,8 @@ class DeclaredConfig(Reader):
     if TYPE_CHECKING:  # see LATER_METHODS
         switch_off, aswitch_off = _switch_off, _aswitch_off
         resume, aresume = _resume, _aresume
+        add_items, aadd_items = _add_items, _aadd_items
+        remove_items, aremove_items = _remove_items, _aremove_items
         revert, arevert = _revert, _arevert
         restore, arestore = _restore, _arestore
         explain, aexplain = _explain, _aexplain
@@ -386,7 +424,7 @@ class Config(DeclaredConfig):
     """The live settings: read `config.NAME`, and change it with `config.set("NAME", value)`.
 
     Read a setting inside a function, because a module or a class would keep its first value. A list
-    or a dict is read as a copy, so `config.NAME.append(...)` changes nothing: set the new list.
+    or a dict is read as a copy, so `config.NAME.append(...)` changes nothing: use `add_items`.
     `help(raft_config.live.DeclaredConfig)` has the options and the errors of a change.
     """
 

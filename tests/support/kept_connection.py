@@ -14,7 +14,7 @@ from django.test import TransactionTestCase
 
 FOLDERS = {
     *("admin", "api", "approvals", "cli", "exchange", "history"),
-    *("notify", "rollouts", "transcripts", "writing"),
+    *("lists", "notify", "rollouts", "transcripts", "writing"),
 }
 """The other folders test what the app does with connections, so each test there gets a new one."""
 

@@ -13,17 +13,19 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping
 from functools import cached_property
-from typing import Any, Final
+from typing import Any, Final, cast
 
 from django import forms
 from django.http import QueryDict
 from django.utils.translation import gettext_lazy as _
 
+from ...history.states import current_states
 from ...live.setting_state import setting_state_of, state_in
 from ...schema import Setting
 from ...state_machine import Value, has_conditions
 from ...writing.planning.plan import ChangePlan
 from .inputs import field_of, is_untouched
+from .merging import with_both_additions
 from .shown import Shown, decode_shown, dump_shown, load_shown, shown_state
 from .why_and_when import WhenForm
 
@@ -33,6 +35,7 @@ CHOICE: Final = "choice-"
 
 MINE: Final = "mine"
 THEIRS: Final = "theirs"
+BOTH: Final = "both"
 
 
 class SettingsForm(WhenForm):
@@ -51,6 +54,8 @@ class SettingsForm(WhenForm):
         super().__init__(None if data is None else self.posted)
         self.settings = settings
         self.stored = stored
+        self.merged: dict[str, Any] = {}
+        """After cleaning: the value for “Keep both”, for each conflict that has one."""
         self._untouched: dict[tuple[str, Shown], bool] = {}
         shown = self.present() if data is None else load_shown(data.get("shown"))
         conflicts = load_shown(self.posted.get("conflicts"))
@@ -66,9 +71,9 @@ class SettingsForm(WhenForm):
             self._add(name, settings[name])
         for name in self.conflicting.keys() & self.seen.keys():
             self.fields[CHOICE + name] = forms.ChoiceField(
-                choices=[(THEIRS, _("Theirs")), (MINE, _("Yours"))],
+                choices=[(THEIRS, _("Theirs")), (MINE, _("Yours")), (BOTH, _("Keep both"))],
                 widget=forms.RadioSelect,
-                error_messages={"required": _("Choose one of the two.")},
+                error_messages={"required": _("Choose which value to keep.")},
             )
 
     def present(self) -> dict[str, Shown]:
@@ -121,7 +126,31 @@ class SettingsForm(WhenForm):
             elif self._is_edited(name) and self._would_lose_rules(name):
                 error = _("Its rules cannot be read. Correct them on the setting's own page.")
                 self.add_error(VALUE + name, error)
+        for name in self.conflicting.keys() & self.seen.keys():
+            self._offer_both_if_possible(name)
         return super().clean() or self.cleaned_data
+
+    def _offer_both_if_possible(self, name: str) -> None:
+        value = self._with_both_additions(name)
+        if value is not None:
+            self.merged[name] = value
+            return
+        field = cast("forms.ChoiceField", self.fields[CHOICE + name])
+        field.choices = [(THEIRS, _("Theirs")), (MINE, _("Yours"))]
+        if CHOICE + name in self.errors or self.cleaned_data.get(CHOICE + name) == BOTH:
+            self.errors.pop(CHOICE + name, None)
+            self.add_error(CHOICE + name, _("Choose one of the two."))
+
+    def _with_both_additions(self, name: str) -> Any:
+        if self.settings[name].is_secret or name not in self.typed_names:
+            return None
+        before = state_in(name, self.conflicting[name].text)
+        theirs = state_in(name, self.seen[name].text)
+        if any(state.problem or state.rollout_record for state in (before, theirs)):
+            return None
+        if current_states([name], self.stored)[name].end:
+            return None  # saving could make their temporary names permanent
+        return with_both_additions(before.given, theirs.given, self.typed_values().get(name))
 
     def _would_lose_rules(self, name: str) -> bool:
         """Whether saving a new value would drop existing rules, because they are unreadable."""
@@ -156,6 +185,9 @@ class SettingsForm(WhenForm):
         values = {
             name: value for name, value in self.typed_values().items() if self._is_edited(name)
         }
+        for name in values:
+            if self.cleaned_data.get(CHOICE + name) == BOTH:
+                values[name] = self.merged[name]
         expected = {name: self.seen[name].index for name in [*values, *reset]}
         return ChangePlan(values, reset, expected=expected)
 

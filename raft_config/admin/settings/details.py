@@ -46,6 +46,8 @@ class SettingDetails:
     user: Any
     to_answer: Sequence[ChangeRequest] = ()
     """The setting's open requests that this user could approve now."""
+    outdated: Collection[int] = ()
+    """The numbers of the open requests that can no longer be approved."""
     is_dismissed: bool = False
     """Whether the last change is a take-back that an editor has dismissed."""
     missing: Sequence[str] = ()
@@ -215,8 +217,12 @@ def load_details(
         for state in states.values()
         for change_request in state.requests
     }
+    reasons = requests.outdated_reasons(list(waiting.values()))
+    outdated = {number for number, reason in reasons.items() if reason}
     approvable = {
-        change_request.number for change_request in requests.waiting_for(user, waiting.values())
+        number
+        for number in waiting.keys() - outdated
+        if requests.may_approve(user, waiting[number])
     }
     conditionals = {name: state.conditional for name, state in states.items() if state.conditional}
     uses = []
@@ -239,6 +245,7 @@ def load_details(
             last=last_changes.get(name),
             user=user,
             to_answer=to_answer,
+            outdated=outdated,
             is_dismissed=name in last_changes and is_dismissed(last_changes[name], stored),
             missing=[*list_problems(state), *missing.get(name, ())],
             uses=[use for use in uses if use.segment == name],

@@ -85,6 +85,7 @@ class Conflict:
     details: SettingDetails
     theirs: ValueStep
     yours: ValueStep
+    both: ValueStep | None
     choice: forms.BoundField
 
 
@@ -406,7 +407,11 @@ class Editor(SavingView):
                 value = replace(details.conditional, value=value)  # the conditions stay
             yours = text_to_show(name, value) if name in own_plan.values else None
             choice = form[CHOICE + name]
-            conflicts.append(Conflict(details, theirs, coming_step(name, before, yours), choice))
+            both = None
+            if name in form.merged:
+                both = coming_step(name, before, text_to_show(name, form.merged[name]))
+            your_step = coming_step(name, before, yours)
+            conflicts.append(Conflict(details, theirs, your_step, both, choice))
         description = self._describe_conflict(conflicting)
         other_labels = [label_of(name) for name in own_plan.names if name not in conflicting]
         choice_fields = [key for key in form.posted if key.startswith(CHOICE)]

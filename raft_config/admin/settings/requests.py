@@ -136,6 +136,10 @@ class RequestPage(SavingView):
         cancels = isinstance(change_request.command, CancelSchedule)
         has_period = any(effect.kind is ConsequenceKind.PERIOD for effect in consequences)
         before_heading, after_heading = _column_headings(change_request, differences)
+        if outdated:
+            requested = requests.differences_when_filed(change_request)
+            differences = [difference for difference in requested if difference.name in self.names]
+            before_heading, after_heading = _("At the time"), _("Requested")
         return self.render(
             "request",
             _("Request %d") % change_request.number,

@@ -160,7 +160,7 @@ class Summary:
         """The text after `line` in the list: a request, what visitors will get, or `aside`."""
         state = self.details.state
         if state.requests:
-            return self._request(state.requests[0]).text
+            return self._request(self._requests[0]).text
         if self._missed_in_words:
             return self._missed_in_words
         if not self.has_facts:
@@ -198,7 +198,13 @@ class Summary:
         """The requests for approval, then the scheduled changes and temporary values."""
         state = self.details.state
         spans = self.timeline.plans if state.planned or state.end else ()
-        return [*map(self._request, state.requests), *map(self._schedule_fact, spans)]
+        return [*map(self._request, self._requests), *map(self._schedule_fact, spans)]
+
+    @property
+    def _requests(self) -> list[ChangeRequest]:
+        """The open requests. Those that can still be approved come first."""
+        outdated = self.details.outdated
+        return sorted(self.details.state.requests, key=lambda request: request.number in outdated)
 
     @cached_property
     def _notes(self) -> dict[int, Note]:
@@ -224,6 +230,8 @@ class Summary:
             if wanted.conditional is None:
                 text = _("%(user)s requests %(value)s")
                 params["value"] = BRIEF.quoted(wanted)
+        if request.number in details.outdated:
+            text = _("the request of %(user)s can no longer be approved")
         label = _("Approve or decline") if request in details.to_answer else _("See the request")
         comment = author_of(request.note, expected=sentences_of_request(request)).comment
         return Fact(text % params, RowButton("request", label, request.number), comment)

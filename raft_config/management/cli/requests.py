@@ -60,10 +60,11 @@ def _data(request: ChangeRequest, outdated: str, effects: Effects) -> dict[str, 
 
 
 def _lines(request: ChangeRequest, outdated: str, effects: Effects) -> list[str]:
-    details = difference_lines(effects.differences)
     if outdated:
+        details = difference_lines(requests.differences_when_filed(request) or effects.differences)
         details.append(f"{_('Out of date:')} {outdated}")
     else:
+        details = difference_lines(effects.differences)
         details += [consequence.text for consequence in effects.consequences]
     note = request.note
     title = f"{request.number}  {local_time(note.changed_at)}  {note.user}  # {note.comment}"

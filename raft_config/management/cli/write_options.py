@@ -159,7 +159,8 @@ def write(options: Namespace, make_plan: PlanMaker, origin: str = Origin.CLI) ->
         )
         if outcome.waiting:
             raise outcome.waiting
-        if outcome.index:
+        # A plan that was not stored has lost a race to the same edit, and has no consequences.
+        if outcome.index or not planned().is_empty:
             return outcome
     elif not planned().is_empty:
         planned().validate()
@@ -226,7 +227,7 @@ def write_plan(
         changes = outcome.differences
         ending = with_index(done, outcome.index)
     else:
-        changes = _with_times(options, plan).effects().differences
+        changes = _with_times(options, plan).effects().differences if options.dry_run else []
         ending = _("Nothing was changed: this is a dry run") if changes else _("Nothing to do")
     data = {"changes": difference_data(changes), "unknown": list(plan.unknown), **outcome.as_data()}
     lines = [*difference_lines(changes), *skipped_lines(plan), ending, *consequence_lines(outcome)]

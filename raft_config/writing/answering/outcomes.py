@@ -202,6 +202,8 @@ def _carry_out(plan: Writable, author: Author, consequences: Sequence[Consequenc
     try:
         with delivery.recording_writes() as entries:
             answer = plan.make(author)
+        if not answer.index:  # somebody else has made the same edit first
+            return WriteOutcome(0)
         outcome = WriteOutcome(answer.index, consequences)
     except AwaitingApprovalError as waiting:
         outcome = WriteOutcome(waiting.number, consequences, waiting)

@@ -37,6 +37,7 @@ from .consequences import (
     Effects,
     cancellation_in_words,
     muted_warnings,
+    outdated_request_warnings,
     timeline_consequence,
 )
 from .differences import Difference
@@ -50,6 +51,7 @@ from .rule_warnings import (
 )
 from .segment_effects import list_consequences, new_use_warnings, uses_with
 from .trial import Present, Trial, run_trial
+from .undone_edits import undone_edit_warnings
 
 _rollout_requirement: Callable[[Rollout, str], str] = hook("rollout_requirement")
 _unwatched_steps: Callable[[Rollout, str], list[str]] = hook("unwatched_steps")
@@ -94,6 +96,8 @@ def effects_of(
         consequences += change.next_value()
         overlap_warnings = chain(change.cut_short(), change.dropped_end(), change.overwritten())
         consequences += islice(overlap_warnings, 1)  # all three describe the same overlap
+        consequences += undone_edit_warnings(change.trial, change.replaced, wording)
+        consequences += outdated_request_warnings(command, name, present, wording)
         if name in was_temporary and not any(change.dropped_end()):
             consequences += change.was_temporary()
         consequences += change.ends_hidden_rollout()

@@ -6,7 +6,7 @@ approver. `change_effects` computes it.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Final, NamedTuple
 
@@ -21,7 +21,7 @@ from ...history.timeline_text import (
     timeline_in_words,
 )
 from ...live.setting_state import SettingState
-from ...state_machine import StrEnum
+from ...state_machine import Command, StrEnum
 from ..admitting.gate import is_emergency, names_that_wait
 from .differences import Difference
 from .trial import Clash, Present, is_node_muted
@@ -40,6 +40,10 @@ class ConsequenceKind(StrEnum):
     """The value is temporary, and the earlier one returns."""
     OVERWRITTEN = "overwritten"
     """A scheduled change will replace the value."""
+    EDIT_UNDONE = "edit_undone"
+    """A later value still has a name that the change removes, or lacks one that it adds."""
+    OUTDATES_REQUEST = "outdates_request"
+    """An open request can no longer be approved afterwards."""
     CUT_SHORT = "cut_short"
     """A value is not in force for its whole requested period."""
     TIMELINE = "timeline"
@@ -116,6 +120,8 @@ class Consequence:
     """For REDUNDANT_CHANGE, the scheduled change that sets the value first."""
     new_span: Span | None = field(default=None, compare=False)
     """For TIMELINE, the value that the change sets, with its requested period."""
+    later_schedule_id: int = 0
+    """For EDIT_UNDONE, the scheduled change that needs the same edit, if it can be edited."""
 
     @property
     def is_warning(self) -> bool:
@@ -181,6 +187,24 @@ def approval_warnings(names: Iterable[str], switch: Mapping[str, bool]) -> list[
         return []
     text = _("A change of %s needs the approval of a second person.") % ", ".join(waiting)
     return [Consequence(ConsequenceKind.NEEDS_APPROVAL, "", text)]
+
+
+def outdated_request_warnings(
+    command: Command, name: str, present: Present, wording: Wording
+) -> Iterator[Consequence]:
+    """Warn of each open request that a change of this setting makes out of date."""
+    for request in present.approvable_requests:
+        if name not in request.names or (command.apply_at or 0) >= request.deadline:
+            continue
+        has_same_value = request.texts.get(name) == command.values.get(name)
+        if has_same_value and request.switch.get(name) == command.switch.get(name):
+            continue  # it is this change, or is not needed after it
+        text = _(
+            "Request %(number)d of %(user)s also changes %(name)s. Once this change is in force, "
+            "that request can no longer be approved."
+        )
+        facts = {"number": request.number, "user": request.note.user, "name": wording.name(name)}
+        yield Consequence(ConsequenceKind.OUTDATES_REQUEST, name, text % facts)
 
 
 def cancellation_in_words(*, keeps: bool) -> str:

@@ -15,12 +15,14 @@ from django.db import Error as DatabaseFailure
 from ..._hooks import hook
 from ...history import records, temporary_values
 from ...history.forecast import Span, Timeline, machine_state_of, timeline_in
+from ...history.states import pending
 from ...live.setting_state import SettingState, setting_state_of, state_in
 from ...node.node import Node, get_node
 from ...schema import resolve
 from ...state_machine import (
     CancelSchedule,
     ChangePart,
+    ChangeRequest,
     Command,
     Origin,
     Pending,
@@ -31,6 +33,8 @@ from ...state_machine import (
     read_scheduled,
 )
 from ...storage import stored_settings
+from ..admitting import gate
+from ..admitting.stale_requests import outdated_among
 
 T = TypeVar("T")
 
@@ -70,6 +74,15 @@ class Present:
     @cached_property
     def temporary_changes(self) -> list[Plan]:
         return temporary_values.temporary_changes()
+
+    @cached_property
+    def approvable_requests(self) -> list[ChangeRequest]:
+        """The open requests that are not out of date."""
+        if not gate.is_in_use():
+            return []
+        requests = [row for row in pending() if isinstance(row, ChangeRequest)]
+        reasons = outdated_among(requests)
+        return [request for request in requests if not reasons[request.number]]
 
     @cached_property
     def is_muted(self) -> bool:

@@ -3,70 +3,33 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable, Iterable, Sequence
-from dataclasses import dataclass, replace
-from typing import Any, Final
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+from typing import Any
 
 from django.db.models import Model
 
 from ...exceptions import ConflictError, InvalidCommandError, noop
 from ...history.states import current_state
-from ...history.timeline_text import PLAIN, Wording
 from ...live.attribute_checks import check_attributes
 from ...live.cache import latest
+from ...live.segment_uses import is_visible
+from ...live.segments import find_list
 from ...live.setting_state import SettingState, setting_state_of
 from ...schema import Conditional
 from ...schema.conditions import Clause, Condition
 from ...schema.conditions.comparisons import text_of
 from ...schema.conditions.conditional import EXACT, SHARE, WAFFLE_COOKIE
-from ...schema.conditions.operators import NAMING
+from ...schema.conditions.operators import LISTED_IN, NAMING
 from ...schema.strict_json import reworded
 from ...state_machine import Answer
-from ..answering.from_python import write_from_python
 from ..answering.options import SettingOptions, check_options
-from ..answering.outcomes import Writable
-from ..answering.stored_change import StoredChange
 from ..building.command_builder import Author, expectations, known_setting
-from ..forecasting.consequences import Effects
-from ..sending.delivery import read_latest
-from .plan import ChangePlan
+from .list_edits import ListEdit, edit_from_python, refuse_if_not_lasting
+from .plan import ChangePlan, plan_fields
 from .rollout_rules import RolloutRules
 
 logger = logging.getLogger("raft_config")
-
-MAX_ATTEMPTS: Final = 100
-"""This can be high, because each conflict means that another edit has succeeded."""
-
-
-@dataclass(frozen=True)
-class ListEdit(Writable):
-    """The plan for an edit of a list. A retry is recognised even if others have edited it since."""
-
-    plan: ChangePlan
-    attribute: str
-    values: Sequence[Any]
-    adds: bool
-
-    @property
-    def names(self) -> list[str]:
-        return self.plan.names
-
-    def trial_to_log(self) -> Callable[[], Effects] | None:
-        return self.plan.trial_to_log()
-
-    def effects(self, reader: Any = None, wording: Wording = PLAIN) -> Effects:
-        return self.plan.effects(reader, wording)
-
-    def make(self, author: Author) -> Answer:
-        return self.plan.make(author)
-
-    def contradicts(self, stored: StoredChange) -> bool:
-        """Compare only the edited values: the plan has the whole list as it is now."""
-        (name,) = self.names
-        if name not in stored.names:
-            return True
-        result = _as_conditional(stored.state_of(name))
-        return _lacks_edit(result, self.attribute, self.values, adds=self.adds)
 
 
 def edit_list(
@@ -78,8 +41,7 @@ def edit_list(
         raise InvalidCommandError(noop("%(name)s is not a flag."), name=name)
     if not (str(attribute).isidentifier() and values):
         raise TypeError(f'Give an attribute and its values, as in ("{name}", "customer", 7).')
-    attribute = attribute.lower()
-    check_attributes({name: Conditional(value=False, when={attribute: True})})
+    attribute = checked_attribute(name, attribute)
     for value in values:
         _check_value(value)
 
@@ -87,56 +49,75 @@ def edit_list(
     expected_index = author_options.pop("expected_index", None)
     author = Author(**author_options)
 
-    def make_plan() -> ListEdit | None:
-        read_latest(name, author.timeout_seconds)
-        state = current_state(name)
-        if expected_index is not None:
-            (expected,) = expectations({name: expected_index}).values()
-            if state.index != expected:
-                raise ConflictError((name,))
-        return _plan_list_edit(state, attribute, values, adds=adds)
+    def plan_edit() -> ListEdit:
+        return plan_flag_edit(
+            name, attribute, values, adds=adds, expected_index=expected_index, only_logs=True
+        )
 
-    attempts = MAX_ATTEMPTS if expected_index is None else 1
-    answer = _write_despite_conflicts(make_plan, author, attempts)
+    has_changed = edit_from_python(name, plan_edit, author)
     if adds:
         edited = _as_conditional(setting_state_of(name, latest().stored))
         _log_earlier_exceptions(name, edited, attribute, values)
-    return answer.index != 0
+    return has_changed
 
 
-def _write_despite_conflicts(
-    make_plan: Callable[[], ListEdit | None], author: Author, attempts: int
-) -> Answer:
-    for _ in range(attempts - 1):
-        try:
-            return write_from_python(make_plan, author)
-        except ConflictError:  # noqa: PERF203 - each attempt is a whole write
-            author = author.after_conflict()
-    return write_from_python(make_plan, author)
+def checked_attribute(name: str, attribute: str) -> str:
+    """The attribute as rules spell it. Raises ValidationError if visitors do not have it."""
+    attribute = attribute.lower()
+    check_attributes({name: Conditional(value=False, when={attribute: True})})
+    return attribute
 
 
-def _plan_list_edit(
-    state: SettingState, attribute: str, values: Sequence[Any], *, adds: bool
-) -> ListEdit | None:
-    """None if the list needs no edit. Raises InvalidCommandError if the edit would not last."""
+def plan_flag_edit(
+    name: str,
+    attribute: str,
+    values: Sequence[Any],
+    *,
+    adds: bool,
+    expected_index: int | Answer | None = None,
+    only_logs: bool = False,
+    reader: Any = None,
+) -> ListEdit:
+    """Raises InvalidCommandError if the edit would not last.
+
+    With `only_logs`, that is not an error if there is nothing to do now. No refusal reveals an item
+    of a named list that `reader` may not view.
+    """
+
+    def lacks_edit(state: SettingState) -> bool:
+        return _lacks_edit(_as_conditional(state), attribute, values, adds=adds)
+
+    def make_plan() -> ChangePlan:
+        state = _readable_state(name, expected_index)
+        if rules := RolloutRules.of(state):
+            plan = _plan_during_rollout(rules, attribute, values, adds=adds)
+        else:
+            plan = _plan_edit(state, attribute, values, adds=adds)
+        if not adds:
+            edited = plan.values.get(name, _as_conditional(state))
+            _refuse_if_still_listed(name, edited, attribute, values)
+            _refuse_if_in_named_list(name, edited, attribute, values, reader)
+        later_values = _later_values(state, plan)
+        is_undone = any(_undoes(later, attribute, values, adds=adds) for later in later_values)
+        if is_undone and plan.is_empty and only_logs:
+            problem = "The list of %s needs no edit now, but a scheduled change will alter that."
+            logger.warning(problem, name)
+        elif is_undone or not plan.is_empty:
+            refuse_if_not_lasting(state, plan, is_undone=is_undone)
+        return plan
+
+    return ListEdit(**plan_fields(make_plan()), plan_again=make_plan, lacks_edit=lacks_edit)
+
+
+def _readable_state(name: str, expected_index: int | Answer | None) -> SettingState:
+    state = current_state(name)
+    if expected_index is not None:
+        (expected,) = expectations({name: expected_index}).values()
+        if state.index != expected:
+            raise ConflictError((name,))
     if state.problem:
         raise state.problem
-    if rules := RolloutRules.of(state):
-        plan = _plan_during_rollout(rules, attribute, values, adds=adds)
-    else:
-        plan = _plan_edit(state, attribute, values, adds=adds)
-    if not adds:
-        edited = plan.values.get(state.name, _as_conditional(state))
-        _refuse_if_still_listed(state.name, edited, attribute, values)
-    later_values = _later_values(state, plan)
-    is_undone = any(_undoes(later, attribute, values, adds=adds) for later in later_values)
-    if not plan.is_empty:
-        _refuse_if_not_lasting(state, plan, is_undone=is_undone)
-        return ListEdit(plan, attribute, values, adds)
-    if is_undone:
-        problem = "The list of %s needs no edit now, but a scheduled change will alter that."
-        logger.warning(problem, state.name)
-    return None
+    return state
 
 
 def _plan_edit(
@@ -212,18 +193,6 @@ def _lacks_edit(flag: Conditional, attribute: str, values: Sequence[Any], *, add
     return bool(_listed_values(flag, attribute, values))
 
 
-def _refuse_if_not_lasting(state: SettingState, plan: ChangePlan, *, is_undone: bool) -> None:
-    if state.end and not plan.expires_at:  # the plan would make the temporary value permanent
-        problem = noop("%(name)s has a temporary value. Change its list after that has ended.")
-        raise InvalidCommandError(problem, name=state.name)
-    if is_undone:
-        problem = noop(
-            "A scheduled change of %(name)s would undo this edit of its list. Make the same edit "
-            "in the scheduled change first, or cancel it."
-        )
-        raise InvalidCommandError(problem, name=state.name)
-
-
 def _refuse_if_still_listed(
     name: str, edited: Conditional, attribute: str, values: Sequence[Any]
 ) -> None:
@@ -234,6 +203,44 @@ def _refuse_if_still_listed(
             "itself. Edit the rule instead."
         )
         raise InvalidCommandError(problem, name=name, value=text_of(listed[0], is_exact=True))
+
+
+def _refuse_if_in_named_list(
+    name: str, edited: Conditional, attribute: str, values: Sequence[Any], reader: Any
+) -> None:
+    """Refuse to remove a value that would keep the flag through a rule like "user listed in X"."""
+    undecided = list(values)
+    for _text, condition, is_on in edited.rules:
+        clause, *others = condition.clauses
+        if others or clause.attribute != attribute or clause.operator not in (*NAMING, LISTED_IN):
+            continue
+        if clause.segment and not is_visible(clause.segment, reader):
+            if is_on:
+                problem = noop(
+                    "%(name)s may stay on through a list that you may not view. Edit its rules "
+                    "instead."
+                )
+                raise InvalidCommandError(problem, name=name)
+            continue
+        matched = _values_matched_by(clause, undecided)
+        if matched and is_on and clause.segment:
+            problem = noop(
+                "%(name)s would stay on for %(value)s, which is in the list %(list)s. Remove it "
+                "from that list first."
+            )
+            value = text_of(matched[0], is_exact=True)
+            raise InvalidCommandError(problem, name=name, value=value, list=clause.segment)
+        undecided = [value for value in undecided if value not in matched]
+
+
+def _values_matched_by(clause: Clause, values: Sequence[Any]) -> list[Any]:
+    lookup = clause.lookup
+    if clause.segment:
+        named_list = find_list(clause.segment, latest())
+        if named_list is None:
+            return []
+        lookup = named_list.lookup_for(clause.attribute)
+    return [value for value in values if lookup.include(value)]
 
 
 def _log_earlier_exceptions(

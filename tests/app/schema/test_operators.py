@@ -7,7 +7,7 @@ import pytest
 
 from raft_config.core.state import PROTOCOL_VERSION
 from raft_config.live.visitors import Visitor
-from raft_config.schema.conditions import Clause, parse_condition
+from raft_config.schema.conditions import Clause, Conditional, parse_condition
 from raft_config.schema.conditions.checks import distinct_conditions
 from raft_config.schema.conditions.operators import (
     COMPARISON_OF,
@@ -18,6 +18,7 @@ from raft_config.schema.conditions.operators import (
     Operator,
     spellings_of,
 )
+from raft_config.schema.conditions.segments import NamedList, bind
 
 # The operands, a value for which the comparison holds, and one for which it does not.
 EXAMPLES = {
@@ -34,6 +35,7 @@ EXAMPLES = {
     "before": (("2",), 1, 2),
     "after": (("2",), 3, 2),
     "has a value": ((), 0, ""),
+    "listed in": (("PLANS",), "Pro", "PLANS"),
 }
 
 # What each released protocol version has added. Never change a row.
@@ -53,7 +55,9 @@ RELEASED = {
 
 def holds(text, value):
     (stored,) = distinct_conditions([text])
-    return parse_condition(stored).is_meant_for(Visitor(x=value))
+    flag = bind(Conditional(False, {stored: True}), {"PLANS": NamedList(["pro"])})
+    _condition, is_on = flag.case_for(Visitor(x=value), salt="")
+    return is_on
 
 
 @pytest.mark.parametrize("comparison", COMPARISONS, ids=lambda entry: entry.operator.name)

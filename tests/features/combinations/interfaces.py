@@ -194,6 +194,8 @@ def _as_given(value):
 def _as_typed(value):
     if isinstance(value, bytes):
         return ["", SimpleUploadedFile("logo.svg", value, "image/svg+xml")]
+    if isinstance(value, list):
+        return "\n".join(value)
     return {True: "on", False: None}[value] if isinstance(value, bool) else str(value)
 
 
@@ -203,7 +205,8 @@ def _assignments(given):
         is_secret = config.as_dict()[name] == MASK
         if is_secret:
             sys.stdin = io.TextIOWrapper(io.BytesIO(value.encode()))
-        yield f"{name}={'-' if is_secret else value}"
+        text = json.dumps(value) if isinstance(value, list) else value
+        yield f"{name}={'-' if is_secret else text}"
 
 
 def _times(at, until):
@@ -327,7 +330,7 @@ def move_rollout(interface, name, action):
 
 
 def edit_exception(interface, name, condition, value):
-    """Add a rule with this value; None removes it. The API and the commands cannot do that."""
+    """Add a rule with this value; None removes it."""
     if interface != "admin":
         flags = import_module("raft_config.flags")
         edit = flags.remove_from_flag if value is None else flags.add_to_flag
@@ -344,6 +347,17 @@ def edit_exception(interface, name, condition, value):
     else:
         empty_row = rows[""]
         _admin(page, {f"if-{empty_row}": condition, f"then-{empty_row}": _as_typed(value)})
+
+
+def edit_item(interface, name, item, adds):
+    """The admin edits only whole lists, so Python stands in for it."""
+    if interface == "api":
+        _api("POST", f"{name}/items/", {"items": [item], "remove": not adds})
+    elif interface == "cli":
+        _cli("add" if adds else "remove", name, item)
+    else:
+        edit = config.add_items if adds else config.remove_items
+        edit(name, item, **_author())
 
 
 def cancel(interface, at):

@@ -17,6 +17,7 @@ DEFAULTS = {
     "bool": False,
     "str": "Hello",
     "image": None,
+    "list[str]": [],
 }
 
 MASK = "********"
@@ -397,6 +398,30 @@ class Model:
         rollout = replace(self.rollouts()[setting], before=before)
         edited = self.value_for(setting, present.plain, (*others, present.when[-1]))
         self.change({setting: replace(edited, under_way=rollout)})
+
+    def later_values(self, setting):
+        """What the scheduled changes will set, and the ends of running values will restore."""
+        plans = [plan for plan in self.data.plans if setting in self.still_wanted(plan)]
+        return [self.meaning_of(setting, plan.values[setting]) for plan in plans]
+
+    def edit_item(self, setting, item, *, adds):
+        """Add an item to a list, or remove it. Return False if that would not last."""
+        if any((item in later.plain) != adds for later in self.later_values(setting)):
+            return False
+        items = self.when_on(setting).plain
+        if (item in items) == adds:
+            return True
+        if self.end_of(setting):
+            return False
+        edited = [*items, item] if adds else [other for other in items if other != item]
+        self.change({setting: self.value_for(setting, edited)})
+        return True
+
+    def listed(self, setting):
+        """The items that a rule finds. They outlast the declaration, but a default does not."""
+        if setting in self.declared or setting in self.data.values:
+            return self.when_on(setting).plain
+        return None
 
     def open_requests(self):
         return [request for request in self.data.requests if request.deadline > self.now]

@@ -129,7 +129,7 @@ CHANGES = (
 )
 
 
-def _needs(condition):
+def needs(condition):
     """Make a method a step of the short stories only; see `steps.step`."""
 
     def register(method):
@@ -161,7 +161,7 @@ class ShortStories(LocalSteps):
         self.offered_undo = None
         """The URL of the Undo in the answer to the last step."""
 
-    @_needs(lambda self: self._editable_plans())
+    @needs(lambda self: self._editable_plans())
     def start_early(self, interface, node):
         plan = self._editable_plans()[-1]
         if self._would_hide_an_end(plan.values, None, plan.until):
@@ -170,7 +170,7 @@ class ShortStories(LocalSteps):
         self.model.data.plans.remove(plan)
         self._plan(interface, plan.values, None, plan.until, plan.interrupts)
 
-    @_needs(lambda self: self._running_plan())
+    @needs(lambda self: self._running_plan())
     def correct(self):
         """The running temporary value gets another value, and an earlier end."""
         old_end = self._running_plan()

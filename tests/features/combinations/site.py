@@ -64,6 +64,8 @@ def prepare(template: str) -> None:
 def declaration(name, type, former_names, is_secret, needs_approval):  # noqa: A002 - as in `Setting`
     default = date.fromisoformat(DEFAULTS[type]) if type == "date" else DEFAULTS[type]
     more = {"approval": True} if needs_approval else {}  # an earlier release has no such option
+    if type == "list[str]":
+        more["segment"] = True
     former = tuple(former_names)
     return name, Setting(default, type=type, renamed_from=former, secret=is_secret, **more)
 

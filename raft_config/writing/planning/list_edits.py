@@ -1,0 +1,91 @@
+"""A plan that adds or removes a few items, and leaves the others as they are.
+
+The log stores whole values. So the plan expects the value that it was made from, and is made again
+if somebody else was first. `list_items` makes such plans for a list, and `flag_lists` for a flag.
+"""
+
+from __future__ import annotations
+
+import random
+import time
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from typing import Final
+
+from ...exceptions import ConflictError, InvalidCommandError, noop
+from ...live.setting_state import SettingState
+from ...state_machine import Answer
+from ..answering.from_python import write_from_python
+from ..answering.stored_change import StoredChange
+from ..building.command_builder import Author
+from ..sending.delivery import catch_up, earlier_answer, read_latest
+from .plan import ChangePlan
+
+MAX_ATTEMPTS: Final = 100
+"""This can be high, because each conflict means that another edit has succeeded."""
+FIRST_PAUSE_ATTEMPTS: Final = 16
+"""The first pause takes at most as long as this many attempts. The limit then doubles each time."""
+MAX_PAUSE_SECONDS: Final = 2.0
+
+# Processes that were seeded alike must not pause alike.
+_random: Final = random.SystemRandom()
+
+
+@dataclass(frozen=True, kw_only=True)
+class ListEdit(ChangePlan):
+    """It is empty if there is nothing to do."""
+
+    plan_again: Callable[[], ChangePlan] = field(repr=False)
+    lacks_edit: Callable[[SettingState], bool] = field(repr=False)
+
+    def make(self, author: Author) -> Answer:
+        """Store the edit. The answer's index is 0 if somebody else has made the same edit first."""
+        plan: ChangePlan = self
+        for attempt in range(1, MAX_ATTEMPTS):
+            begun_at = time.monotonic()
+            try:
+                return ChangePlan.make(plan, author)
+            except ConflictError:
+                author = author.after_conflict()
+            _pause(attempt, time.monotonic() - begun_at)
+            catch_up(author.timeout_seconds)
+            plan = self.plan_again()
+            if plan.is_empty:  # perhaps by a retry with the same request id
+                return earlier_answer(author.id) or Answer(0)
+        return ChangePlan.make(plan, author)
+
+    def contradicts(self, stored: StoredChange) -> bool:
+        """Compare only the edited items, because others may have edited the list since."""
+        (name,) = self.names
+        return name not in stored.names or self.lacks_edit(stored.state_of(name))
+
+
+def _pause(attempt: int, attempt_seconds: float) -> None:
+    """Let the others go first: each attempt that fails leaves the whole list in the log."""
+    longest = min(MAX_PAUSE_SECONDS, attempt_seconds * FIRST_PAUSE_ATTEMPTS * 2 ** (attempt - 1))
+    time.sleep(_random.uniform(0, longest))
+
+
+def current_edit(name: str, plan_edit: Callable[[], ListEdit], author: Author) -> ListEdit | None:
+    """Plan the edit on the cluster's latest value. None if there is nothing to do."""
+    read_latest(name, author.timeout_seconds)
+    edit = plan_edit()
+    return None if edit.is_empty else edit
+
+
+def edit_from_python(name: str, plan_edit: Callable[[], ListEdit], author: Author) -> bool:
+    """Make the edit, and return whether it changed the setting. Raises as `config.set`."""
+    answer = write_from_python(lambda: current_edit(name, plan_edit, author), author)
+    return answer.index != 0
+
+
+def refuse_if_not_lasting(state: SettingState, plan: ChangePlan, *, is_undone: bool) -> None:
+    if state.end and not plan.expires_at:  # the plan would make the temporary value permanent
+        problem = noop("%(name)s has a temporary value. Change its list after that has ended.")
+        raise InvalidCommandError(problem, name=state.name)
+    if is_undone:
+        problem = noop(
+            "A scheduled change of %(name)s would undo this edit of its list. Make the same edit "
+            "in the scheduled change first, or cancel it."
+        )
+        raise InvalidCommandError(problem, name=state.name)

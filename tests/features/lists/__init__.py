@@ -1,0 +1,1 @@
+"""Named lists, edits of single items, and the warnings that protect such an edit."""

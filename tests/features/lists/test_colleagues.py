@@ -1,0 +1,247 @@
+"""No other change undoes an edit of names in silence."""
+
+import html
+import re
+
+import pytest
+
+from raft_config import Conditional, Setting, approvals, config, rollouts
+from raft_config.admin.forms.merging import with_both_additions
+from raft_config.writing.planning.plan import ChangePlan
+from tests.app.admin.conftest import LIST, SCHEDULES, changed, text_of
+from tests.app.approvals.conftest import filed
+from tests.app.cli.conftest import run
+
+from .conftest import colleague, in_days, on_for, page, segment, who_has
+
+BOTH = 'value="both"'
+
+# -- "Keep both"
+
+
+@pytest.mark.parametrize(
+    ("before", "theirs", "yours", "merged"),
+    [
+        ([1], [1, 2], [1, 3], [1, 2, 3]),
+        ([1, 2], [0, 1, 2], [1, 5, 2, 0], [0, 1, 5, 2]),
+        ([1], [2], [1, 3], None),
+        ([1, 2], [1, 2, 3], [2, 1], None),
+        ([1], [True], [1, 3], None),
+        ("a", "ab", "ac", None),
+        (False, on_for("user is a"), on_for("user is b"), on_for("user is one of a, b")),
+        (False, on_for("user is a"), on_for("org is b"), on_for("user is a", "org is b")),
+        (
+            on_for("5 %", "5 %  ", "user is not a"),
+            on_for("5 %", "5 %  ", "user is not a, b"),
+            on_for("5 %", "5 %  ", "user is not a, c"),
+            on_for("5 %", "5 %  ", "user is not a, b, c"),
+        ),
+        (False, on_for("user is a"), on_for("staff"), None),
+        (False, on_for("user is a"), on_for("user is not b"), None),
+        (True, on_for("user is a"), on_for("user is b"), None),
+        (on_for("user is a"), on_for("user is b"), on_for("user is a, c"), None),
+        (on_for("user is a", "staff"), on_for("user is a"), on_for("user is a, c", "staff"), None),
+        (on_for("user is a"), Conditional(False, {"user is a": False}), on_for("user is a"), None),
+    ],
+)
+def test_only_additions_are_merged(before, theirs, yours, merged):
+    assert with_both_additions(before, theirs, yours) == merged
+
+
+def test_both_items_are_kept_and_a_double_click_saves_once(editor):
+    form = editor.form(page("BETA"))
+    config.add_items("BETA", "ann")
+    conflict = editor.post(page("BETA"), changed(form, value__BETA="ben"), 409)
+    assert 'Keep both "ann", "ben"' in html.unescape(text_of(conflict))
+    editor.send_again(conflict, choice__BETA="both")
+    index = config.meta.index
+    editor.send_again(conflict, choice__BETA="both")
+    assert (config.BETA, config.meta.index) == (["ann", "ben"], index)
+
+
+def test_both_names_of_a_rule_are_kept(editor):
+    config.CHAT = on_for("user is ann")
+    form = editor.form(page("CHAT"))
+    config.CHAT = on_for("user is one of ann, ben")
+    conflict = editor.post(page("CHAT"), changed(form, if__0="user is ann, cyd"), 409)
+    editor.send_again(conflict, choice__CHAT="both")
+    assert who_has("CHAT") == ["ann", "ben", "cyd"]
+
+
+@pytest.mark.parametrize(
+    "their_change",
+    [
+        lambda: config.set("CHAT", on_for("user is ben")),
+        lambda: config.set("CHAT", on_for("user is ann, ben"), expires_at=in_days(1)),
+        lambda: rollouts.start("CHAT", True, [("user is ben", "1h")]),
+    ],
+    ids=["removal", "temporary", "roll-out"],
+)
+def test_both_is_neither_offered_nor_accepted_over_another_change(editor, their_change):
+    config.CHAT = on_for("user is ann")
+    form = editor.form(page("CHAT"))
+    their_change()
+    conflict = editor.post(page("CHAT"), changed(form, if__0="user is ann, cyd"), 409)
+    assert BOTH not in conflict.text
+    assert "Choose one of the two" in text_of(editor.send_again(conflict, 409, choice__CHAT="both"))
+    assert "cyd" not in who_has("CHAT")
+
+
+def test_third_edit_is_not_overwritten_by_both(editor):
+    form = editor.form(page("BETA"))
+    config.add_items("BETA", "ann")
+    conflict = editor.post(page("BETA"), changed(form, value__BETA="ben"), 409)
+    config.remove_items("BETA", "ann")
+    editor.send_again(conflict, 409, choice__BETA="both")
+    assert config.BETA == []
+
+
+def test_both_becomes_a_request_where_approval_is_needed(deploy, editor):
+    deploy(BETA=segment(approval=True))
+    colleague("approve_storedvalue")
+    form = editor.form(page("BETA"))
+    approvals.approve(filed(config.add_items, "BETA", "ann"), user="eve")
+    conflict = editor.post(page("BETA"), changed(form, value__BETA="ben"), 409)
+    review = editor.send_again(conflict, 200, choice__BETA="both")
+    editor.send_again(review, comment="A tester")
+    assert config.BETA == ["ann"]
+    (request,) = approvals.open_requests()
+    approvals.approve(request.number, user="eve")
+    assert config.BETA == ["ann", "ben"]
+
+
+# -- later values
+
+
+def undone(name, value):
+    consequences = ChangePlan({name: value}).effects().consequences
+    return [each.text.partition("edit. ")[2] for each in consequences if each.kind == "edit_undone"]
+
+
+@pytest.mark.parametrize(
+    ("name", "present", "scheduled", "edited", "warning"),
+    [
+        ("BETA", ["ann"], ["ann", "cyd"], ["ben"], "It brings back “ann”. It drops “ben”."),
+        ("BETA", [], ["cyd"], ["ben"], "It drops “ben”."),
+        ("BETA", ["ann"], ["ben", "cyd"], ["ben"], ""),
+        ("IDS", [1, 2], [1, 2, 3], [1], "It brings back 2."),
+        ("IDS", [1], [3], [1, 2], ""),
+        ("CHAT", on_for("staff"), on_for("staff", "5 %"), on_for(), "It brings back “staff”."),
+        ("CHAT", on_for("5 %"), on_for("50 %"), on_for("10 %"), ""),
+        ("CHAT", on_for("user is ann"), Conditional(True), on_for("user is ben"), ""),
+        (
+            "CHAT",
+            on_for("user is one of ann, ben"),
+            on_for("user is one of ann, ben", "staff"),
+            on_for("user is ben"),
+            "It brings back “ann”.",
+        ),
+        (
+            "CHAT",
+            on_for("user is ann"),
+            on_for("user is ann", "staff"),
+            Conditional(True, {"user is ann": False}),
+            "It brings back “ann”. It drops “ann”.",
+        ),
+    ],
+)
+def test_edit_names_what_a_scheduled_week_takes_back(name, present, scheduled, edited, warning):
+    config.set(name, present)
+    config.set(name, scheduled, apply_at=in_days(1), expires_at=in_days(8))
+    assert undone(name, edited) == ([f"{warning} Make the same edit there."] if warning else [])
+
+
+def test_warning_links_to_the_change_and_following_it_keeps_the_customer_out(editor):
+    config.BETA = ["ann", "ben"]
+    number = config.set("BETA", ["ann", "ben", "cyd"], apply_at=in_days(1), expires_at=in_days(8))
+    review = editor.send(page("BETA"), 200, value__BETA="ann", _preview="1")
+    assert f'href="{SCHEDULES}">See what is scheduled' in review.text
+    saved = editor.send_again(review)
+    url = re.search('href="([^"]+)">Edit the scheduled change', saved.text)[1]
+    assert f"/{number}/" in url
+    assert "this edit" not in text_of(editor.send(url, value__BETA="ann\ncyd"))
+    assert config.remove_items("BETA", "ben") is False
+
+
+def test_edit_of_a_running_temporary_value_warns_of_its_end(caplog):
+    config.CHAT = on_for("user is ann, ben")
+    end = in_days(1)
+    config.set("CHAT", on_for("user is ann, ben, ada"), expires_at=end)
+    assert "this edit" not in caplog.text
+    config.set("CHAT", on_for("user is ann, cyd", "staff"), expires_at=end)
+    assert "It brings back “ben”. It drops “cyd”. Make the same edit again after" in caplog.text
+
+
+def test_temporary_edit_is_not_compared_with_changes_after_its_end(caplog):
+    config.BETA = ["ann"]
+    config.set("BETA", ["ann", "cyd"], apply_at=in_days(3))
+    config.set("BETA", ["ben"], expires_at=in_days(1))
+    assert "this edit" not in caplog.text
+
+
+def test_many_scheduled_changes_are_counted():
+    for day in range(1, 6):
+        config.set("BETA", ["ann"], apply_at=in_days(day), expires_at=in_days(day + 0.5))
+    _first, _second, third = undone("BETA", ["ben"])
+    assert third.endswith("2 later changes lack it too.")
+
+
+def test_items_of_a_secret_are_not_named(deploy, caplog):
+    deploy(IDS=Setting([], type=list[str], secret=True))
+    config.IDS = ["key", "xyzzy"]
+    config.set("IDS", ["key", "xyzzy"], apply_at=in_days(1))
+    config.IDS = ["key"]
+    assert "xyzzy" not in caplog.text
+
+
+# -- requests
+
+
+def test_request_says_everywhere_that_it_is_out_of_date(deploy, editor):
+    deploy(BETA=segment(approval=True))
+    eve = colleague("approve_storedvalue")
+    first = filed(config.add_items, "BETA", "ann")
+    warning = "Request {} of ada also changes BETA. Once this change is in force"
+    assert warning.format(first) in text_of(editor.send(page("BETA"), 200, value__BETA="ben"))
+    second = filed(config.add_items, "BETA", "ben")
+    to_approve = eve.text(f"{LIST}requests/{first}/")
+    assert warning.format(second) in to_approve
+    assert warning.format(first) not in to_approve
+    assert "no longer be approved" not in editor.text(LIST)
+
+    approvals.approve(first, user="eve")
+    for url in (LIST, page("BETA")):
+        assert "can no longer be approved" in editor.text(url)
+    for shown in (eve.text(f"{LIST}requests/{second}/"), run("requests").out):
+        assert re.findall(r"\b(ann|ben)\b", shown) == ["ben"]
+    assert "also changes" not in run("add", "BETA", "ben", "--dry-run").out
+
+    filed(config.add_items, "BETA", "ben")
+    assert "ada requests" in editor.text(LIST)
+
+
+def test_change_after_the_deadline_does_not_concern_a_request(deploy, editor, caplog):
+    deploy(BETA=segment(approval=True))
+    filed(config.add_items, "BETA", "ann")
+    filed(config.set, "BETA", ["ben"], apply_at=in_days(8))
+    assert "also changes" not in caplog.text
+    filed(config.set, "BETA", ["ben"], apply_at=in_days(6))
+    assert "also changes" in caplog.text
+
+
+# -- differences
+
+KEPT = ["ann.lee@example.com", "ben.lee@example.com", "cyd.lee@example.com"]
+
+
+@pytest.mark.parametrize("name", ["BETA", "CHAT"])
+@pytest.mark.parametrize(
+    ("old", "new"), [("k.lee@example.com", "rosa.garcia@example.com"), ("Acme Ltd", "Apex Ltd")]
+)
+def test_difference_marks_whole_names(editor, name, old, new):
+    rule = "org is one of " + ", ".join(["{}", *KEPT]) + " and staff"
+    config.update({"BETA": [old, *KEPT], "CHAT": on_for(rule.format(old))})
+    typed = {"value__BETA": "\n".join([new, *KEPT]), "if__0": rule.format(new)}
+    review = editor.send(page(name), 200, _preview="1", **typed)
+    marked = re.findall("<(del|ins)>(.*?)</", review.text.replace("&quot;", ""))
+    assert set(marked) == {("del", old), ("ins", new)}
