@@ -127,6 +127,15 @@ RAFT_CONFIG = {
             help_text="Show it on the page of an article. This has a bug: roll it out, and see.",
             group="Sale",
         ),
+        "REGULARS": Setting(
+            [], "Their usernames, one on each line.", type=list[str], segment=True, group="Regulars"
+        ),
+        "FREE_DELIVERY": Setting(
+            default=False, help_text="Bring the goods home.", group="Regulars"
+        ),
+        "GIFT_WRAP": Setting(
+            default=False, help_text="Wrap the goods as a gift.", group="Regulars"
+        ),
         "CURRENCY": Setting(
             "€",
             "In front of each price.",
