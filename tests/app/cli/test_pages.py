@@ -79,7 +79,13 @@ def require_same(command, expected, printed):
 
 
 @pytest.mark.parametrize(
-    "page", ["flags/conditions.md", "reference/openfeature.md", "flags/rollouts.md"]
+    "page",
+    [
+        "flags/conditions.md",
+        "reference/openfeature.md",
+        "flags/rollouts.md",
+        "flags/named-lists.md",
+    ],
 )
 def test_page_on_conditions_runs_from_top_to_bottom(settings, update_raft_config, stdin, page):
     User.objects.create_user("ada", is_staff=True)

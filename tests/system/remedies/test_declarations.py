@@ -101,6 +101,17 @@ def test_rule_is_corrected_after_its_group_was_renamed(alone: Cluster) -> None:
     wait_for(Operator(alone).is_healthy)
 
 
+@pytest.mark.follows("unfit-list")
+def test_list_gets_the_approval_that_its_flag_has_gained(alone: Cluster) -> None:
+    testers = "[], type=list[str], segment=True"
+    deploy(alone, "a", declaring(CHAT="False", TESTERS=testers))
+    change(alone, "set", "CHAT", "off", "--when", "user listed in TESTERS", "on")
+    deploy(alone, "a", declaring(CHAT="False, approval=True", TESTERS=testers))
+    assert "approval=True too" in await_finding(alone, "a", "unfit-list")["text"]
+    deploy(alone, "a", declaring(CHAT="False, approval=True", TESTERS=f"{testers}, approval=True"))
+    wait_for(Operator(alone).is_healthy)
+
+
 @pytest.mark.follows("permission-without-group")
 def test_editors_get_the_permission_of_a_renamed_group(alone: Cluster) -> None:
     def grant_only(codename: str) -> None:
