@@ -35,6 +35,9 @@ from ..app.cli.test_pages import Shell, require_same
 
 ROOT = Path(__file__).resolve().parents[2]
 PAGES_OF_DOCS = [path.relative_to(ROOT).as_posix() for path in sorted(ROOT.glob("docs/**/*.md"))]
+READMES_OF_TESTS = [
+    path for path in sorted(ROOT.glob("tests/**/README.md")) if "node_modules" not in path.parts
+]
 PAGES = ["docs/design/architecture.md"]
 PAGES_ABOUT_THE_PROJECT = [
     "docs/flags/attributes.md",
@@ -343,7 +346,7 @@ def headings(page: Path) -> set[str]:
 
 @pytest.mark.parametrize(
     "page",
-    [*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md"), *ROOT.glob("tests/**/README.md")],
+    [*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md"), *READMES_OF_TESTS],
     ids=lambda page: page.relative_to(ROOT).as_posix(),
 )
 def test_links_within_the_project_lead_somewhere(page: Path) -> None:

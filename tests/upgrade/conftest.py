@@ -13,3 +13,8 @@ def _declarations_are_forgotten():
     with mock.patch.dict(registry._kinds), mock.patch.dict(registry._types):
         yield
     declarative.registry.classes = classes
+
+
+@pytest.fixture(autouse=True)
+def _database_is_a_file(django_db_setup):
+    """The programs run the system checks, which refuse the placeholder ":memory:"."""

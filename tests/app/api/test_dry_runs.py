@@ -30,7 +30,8 @@ def dry_run(api, method, path, body=None, **options):
     return response
 
 
-def test_each_change_can_be_tried_but_only_with_its_permission(api, logged_in):
+def test_each_change_can_be_tried_but_only_with_its_permission(api, logged_in, update_raft_config):
+    update_raft_config(SETTINGS=SETTINGS | {"IDS": Setting([1], group="Shop")})
     config.MAX_ITEMS = Conditional(25, {"superuser": 50})
     later = config.set("BANNER", "Later", apply_at=tomorrow())
     running = config.set("BANNER", "Now", expires_at=tomorrow() - timedelta(hours=1))
@@ -42,6 +43,7 @@ def test_each_change_can_be_tried_but_only_with_its_permission(api, logged_in):
         ("DELETE", "MAX_ITEMS/", None),
         ("POST", "MAX_ITEMS/switch-off/", {}),
         ("POST", "MAX_ITEMS/resume/", {}),
+        ("POST", "IDS/items/", {"items": [2]}),
         ("POST", "MAX_ITEMS/rollout/", {"value": 30, "steps": STEPS}),
         ("PATCH", "THEME/rollout/", {"action": "take-back"}),
         ("PATCH", f"schedules/{later}/", {"values": {"BANNER": "Soon"}}),

@@ -8,10 +8,10 @@ from django.urls import resolve
 from django.utils import timezone
 from rest_framework import serializers
 
-from raft_config import config
+from raft_config import Setting, config
 from raft_config.api.urls import urlpatterns
 
-from .conftest import PREFIX, problem
+from .conftest import PREFIX, SETTINGS, problem
 
 RULES = [{"if": "staff", "value": 40}]
 VALUES = {"values": {"MAX_ITEMS": 30}, "when": {"MAX_ITEMS": RULES}}
@@ -22,6 +22,7 @@ BODIES = {
     ("PATCH", "MAX_ITEMS/"): {"value": 30, "when": RULES},
     ("POST", "MAX_ITEMS/rollout/"): {"value": 30, "steps": [{"if": "staff", "duration": "1h"}]},
     ("PATCH", "schedules/{id}/"): VALUES,
+    ("POST", "MAILS/items/"): {"items": ["ada@example.com"]},
     ("POST", "restore/"): {"index": 1, "names": ["MAX_ITEMS"]},
     ("POST", "import/"): {"format": 1, "settings": {"MAX_ITEMS": STORED}},
 }
@@ -45,7 +46,8 @@ def wrong_versions(valid):
 
 
 @pytest.mark.parametrize(("method", "path"), BODIES)
-def test_each_wrong_shape_is_refused_and_changes_nothing(api, method, path):
+def test_each_wrong_shape_is_refused_and_changes_nothing(api, update_raft_config, method, path):
+    update_raft_config(SETTINGS=SETTINGS | {"MAILS": Setting([], type="list[email]")})
     valid = BODIES[method, path]
     config.set("MAX_ITEMS", 21)  # so that there is something to restore
     scheduled = config.set("MAX_ITEMS", 25, apply_at=timezone.now() + timedelta(days=1))

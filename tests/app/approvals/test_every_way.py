@@ -19,7 +19,7 @@ from django.core.management import get_commands, load_command_class
 from django.utils import timezone
 
 import raft_config
-from raft_config import approvals, config, exchange, history, proposals
+from raft_config import Setting, approvals, config, exchange, history, proposals
 from raft_config import state_machine as commands
 from raft_config.admin.model_admins import SettingsViewerAdmin
 from raft_config.api.urls import urlpatterns
@@ -70,6 +70,13 @@ FILING = {
     "config.update": lambda s: python(config.update, {"PRICE": 13}, apply_at=s.soon, **WHO),
     "config.reset": lambda _: python(config.reset, "PRICE", **WHO),
     "config.compare_and_set": lambda _: python(config.compare_and_set, "PRICE", 12, 13, **WHO),
+    "config.add_items": lambda _: python(config.add_items, "IDS", 2, **WHO),
+    "config.aadd_items": lambda _: python(async_to_sync(config.aadd_items), "IDS", 2, **WHO),
+    "config.remove_items": lambda _: python(config.remove_items, "IDS", 1, **WHO),
+    "config.aremove_items": lambda _: python(async_to_sync(config.aremove_items), "IDS", 1, **WHO),
+    "cli add": lambda _: cli("add", "IDS", 2),
+    "cli remove": lambda _: cli("remove", "IDS", 1),
+    "api POST items": lambda s: api(s, "POST", "IDS/items/", {"items": [2], **WHY}),
     "config.resume": lambda _: python(config.resume, "CARDS", **WHO),
     "config.aresume": lambda _: python(async_to_sync(config.aresume), "CARDS", **WHO),
     "config.revert": lambda s: python(config.revert, s.index, **WHO),
@@ -173,7 +180,7 @@ BEHIND_THE_GATE = {
     "notify/positions.py": "how far the notifications were sent",
     "notify/muting.py": "where the notifications are at home",
     "rollouts/dismissals.py": "which take-backs were dismissed",
-    "management/cli/constance_table.py": "which settings were imported from constance",
+    "management/cli/moving/constance_table.py": "which settings were imported from constance",
     "rollouts/changes.py": "pausing a roll-out, and taking it back",
     "background/rollout_supervisor.py": "the steps of a roll-out that has passed it, and its guard",
     "views.py": "what has passed the gate of another node",
@@ -203,8 +210,9 @@ def ways_in_the_code():
 
 
 @pytest.fixture
-def site(ada, tmp_path):
+def site(ada, deploy, tmp_path):
     """PRICE was changed and has a schedule, TOKEN is temporary, and CARDS is switched off."""
+    deploy({"IDS": Setting([1], approval=True)})
     soon, file = timezone.now() + timedelta(hours=1), tmp_path / "settings.json"
     file.write_text(json.dumps(FILE))
     config.switch_off("CARDS")

@@ -31,7 +31,10 @@ LIMITS = {f"plan_{number}": {"seats": number} for number in range(30)}
         (
             DOMAINS,
             [*DOMAINS[:-2], *DOMAINS[:-3:-1]],
-            '… "spam-17.example.com", "spam-[18 → 19].example.com", "spam-[19 → 18].example.com"',
+            (
+                '… "spam-17.example.com", [+ "spam-19.example.com", ]'
+                '"spam-18.example.com"[- , "spam-19.example.com"]'
+            ),
         ),
         (
             f"{TERMS}It takes 3 days.",

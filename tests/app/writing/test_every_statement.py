@@ -46,6 +46,7 @@ def ada(settings, set_raft_config, tmp_path, transactional_db, monkeypatch):
         "FEE": Setting(0, approval=True),
         "OPEN": Setting(default=True),
         "TERMS": Setting(None, type="file"),
+        "IDS": Setting([], type=list[int]),
         "OTHER": Setting(0),
     }
     set_raft_config(SETTINGS=declared, VERSION_FILE=str(tmp_path / "version"))
@@ -92,6 +93,17 @@ def upload(value):
         "set TERMS terms.txt",
         ("PUT", "TERMS/", {"value": url}),
         (f"{EDIT}?name=TERMS", {"value-TERMS": url}),
+    )
+
+
+def add_item(value):
+    return Change(
+        "IDS",
+        lambda: value in config.IDS,
+        lambda **options: config.add_items("IDS", value, **options),
+        f"add IDS {value}",
+        ("POST", "IDS/items/", {"items": [value]}),
+        (f"{LIST}edit/?name=IDS", {"value-IDS": str(value)}),
     )
 
 
@@ -316,7 +328,10 @@ def test_the_answers_to_a_plain_change_are_true(prepare, interface, way, ada):
 
 @pytest.mark.parametrize(
     ("prepare", "interface", "way"),
-    cases([set_value, upload, switch_off, schedule, cancel, revert, import_file, approve], WAYS),
+    cases(
+        [set_value, add_item, upload, switch_off, schedule, cancel, revert, import_file, approve],
+        WAYS,
+    ),
 )
 def test_the_answers_to_every_kind_of_change_are_true(prepare, interface, way, ada):
     assert sweep(prepare, interface, way, ada)

@@ -34,7 +34,7 @@ FOR_ADA = Conditional(False, {"user is ada": True})
 
 @pytest.fixture(autouse=True)
 def _declared(deploy, wait):
-    deploy(BETA=Setting(default=False), PRICE=Setting(10, approval=True))
+    deploy(BETA=Setting(default=False), PRICE=Setting(10, approval=True), IDS=Setting([1]))
 
 
 def listed():
@@ -83,6 +83,8 @@ ARGUMENTS = {
     "update": lambda: ({changed(): 7},),
     "reset": lambda: (changed(),),
     "compare_and_set": lambda: (changed(), 6, 7),
+    "add_items": lambda: ("IDS", 2),
+    "remove_items": lambda: ("IDS", 1),
     "switch_off": lambda: (listed(),),
     "resume": lambda: (switched_off(),),
     "revert": lambda: (config.set("FEE", 6),),
@@ -163,6 +165,7 @@ def test_each_write_offers_the_options_that_have_a_meaning_for_it():
     assert set(writes_with("expires_at")) == with_values
     assert set(writes_with("apply_at")) == with_values | {"reset", "areset"}
     assert WRITES.keys() - writes_with("expected_index") == {
+        *("add_items", "aadd_items", "remove_items", "aremove_items"),
         *("compare_and_set", "acompare_and_set", "revert", "arevert", "restore", "arestore"),
         *("cancel_schedule", "edit_schedule", "end_now", "keep_for_good"),
         *("approve", "decline", "withdraw", "propose"),

@@ -54,6 +54,7 @@ WHO = {"user": "ada", "comment": "Why", "request_id": "same"}
 def deploy(settings, set_raft_config, tmp_path, transactional_db, monkeypatch):
     def deploy(**options):
         declared = {"PRICE": Setting(10, **options), "OPEN": Setting(default=True, **options)}
+        declared["IDS"] = Setting([1], **options)
         set_raft_config(SETTINGS=declared, VERSION_FILE=str(tmp_path / "version"))
 
     deploy()
@@ -171,6 +172,13 @@ VERBS = {
         "reset PRICE",
         ("DELETE", "PRICE/", {}),
         (f"{EDIT}?name=PRICE", {"reset-PRICE": "on"}),
+    ),
+    "add an item": verb(
+        changed,
+        lambda _n, **who: config.add_items("IDS", 2, **who),
+        "add IDS 2",
+        ("POST", "IDS/items/", {"items": [2]}),
+        None,
     ),
     "switch off": verb(
         changed,
