@@ -60,7 +60,7 @@ def _stale(terminal: Terminal, options: Namespace) -> Exit:
     index = 0
     if options.prune:
         index = _rewrite(options, command if lines else None).index
-    lines += [_in_rules_line(old, names) for old, names in stale.in_rules.items()]
+    lines += [_in_rules_line(old, stale) for old in stale.in_rules]
     if not index:
         terminal.answer(data, lines or [_("Nothing is stale")])
         return Exit.FOUND if lines else Exit.DONE
@@ -112,18 +112,20 @@ def _stale_lines(stale: StaleNames) -> list[str]:
     return lines
 
 
-def _in_rules_line(old: str, names: list[str]) -> str:
+def _in_rules_line(old: str, stale: StaleNames) -> str:
     if old in present_names():
         text = _(
             "%(old)s: the rules of %(names)s still use this former name. Keep renamed_from until "
             "you have edited them"
         )
+    elif old not in stale.state.values:
+        text = _("%(old)s: neither declared nor stored, so its rules in %(names)s never hold")
     else:
         text = _(
             "%(old)s: no longer declared, but the rules of %(names)s name it. --prune keeps it "
             "until you have edited them"
         )
-    return text % {"old": one_line(old), "names": ", ".join(names)}
+    return text % {"old": one_line(old), "names": ", ".join(stale.in_rules[old])}
 
 
 def _ignored_line(name: str, stale: StaleNames) -> str:

@@ -15,7 +15,7 @@ from ...writing.answering.outcomes import write
 from ...writing.forecasting.consequences import Effects
 from ...writing.forecasting.trial import Present
 from .command import Subcommand
-from .diffs import difference_data, difference_lines
+from .diffs import difference_data, difference_lines, text_line
 from .terminal import Exit, Terminal, json_option, local_time, one_line
 from .write_options import author_from_options, note_options
 
@@ -61,7 +61,9 @@ def _data(request: ChangeRequest, outdated: str, effects: Effects) -> dict[str, 
 
 def _lines(request: ChangeRequest, outdated: str, effects: Effects) -> list[str]:
     if outdated:
-        details = difference_lines(requests.differences_when_filed(request) or effects.differences)
+        details = difference_lines(requests.differences_when_filed(request))
+        if not details:
+            details = [f"{name}: {text_line(name, new)}" for name, _old, new in effects.differences]
         details.append(f"{_('Out of date:')} {outdated}")
     else:
         details = difference_lines(effects.differences)

@@ -6,6 +6,7 @@ approver. `change_effects` computes it.
 
 from __future__ import annotations
 
+import time
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Final, NamedTuple
@@ -21,7 +22,7 @@ from ...history.timeline_text import (
     timeline_in_words,
 )
 from ...live.setting_state import SettingState
-from ...state_machine import Command, StrEnum
+from ...state_machine import ChangeRequest, Command, StrEnum
 from ..admitting.gate import is_emergency, names_that_wait
 from .differences import Difference
 from .trial import Clash, Present, is_node_muted
@@ -196,8 +197,7 @@ def outdated_request_warnings(
     for request in present.approvable_requests:
         if name not in request.names or (command.apply_at or 0) >= request.deadline:
             continue
-        has_same_value = request.texts.get(name) == command.values.get(name)
-        if has_same_value and request.switch.get(name) == command.switch.get(name):
+        if _asks_for_the_same(request, command, name):
             continue  # it is this change, or is not needed after it
         text = _(
             "Request %(number)d of %(user)s also changes %(name)s. Once this change is in force, "
@@ -205,6 +205,18 @@ def outdated_request_warnings(
         )
         facts = {"number": request.number, "user": request.note.user, "name": wording.name(name)}
         yield Consequence(ConsequenceKind.OUTDATES_REQUEST, name, text % facts)
+
+
+def _asks_for_the_same(request: ChangeRequest, command: Command, name: str) -> bool:
+    now = time.time()
+
+    def effect(change: Command) -> tuple[object, ...]:
+        start = max(change.apply_at or 0, now)  # a late approval takes effect at once
+        end = change.expires_at or 0
+        return change.values.get(name), change.switch.get(name), round(start), round(end)
+
+    requested = request.command
+    return isinstance(requested, Command) and effect(requested) == effect(command)
 
 
 def cancellation_in_words(*, keeps: bool) -> str:

@@ -28,7 +28,8 @@ def list_consequences(
 ) -> Iterator[Consequence]:
     """Name the settings that change with this list, and check its new items as a rule would."""
     name = after.name
-    if names := dependents(name, uses, reader):
+    names = dependents(name, uses, reader)
+    if names and before.value != after.value:
         text = _("This also changes who gets what in %(others)s, whose rules name %(name)s.")
         others = joined([wording.name(other) for other in names])
         facts = {"name": wording.name(name), "others": others}

@@ -16,6 +16,7 @@ from django.utils.translation import ngettext
 from ...history.forecast import Span
 from ...history.timeline_text import Wording
 from ...live.setting_state import SettingState, is_rule_edit
+from ...schema import shorten
 from ...schema.conditions import Condition
 from ...schema.conditions.comparisons import text_of
 from ...schema.conditions.operators import EQUALITIES, NAMING
@@ -25,6 +26,7 @@ from .trial import Trial
 
 MAX_WARNINGS: Final = 3
 MAX_NAMED: Final = 10
+MAX_NAME_CHARACTERS: Final = 100
 MAX_CHARACTERS: Final = 300
 
 
@@ -32,38 +34,79 @@ class _Mention(NamedTuple):
     """A name in a rule, an item of a list, or a whole rule that has no names."""
 
     place: str
-    """Tells the lists of a value apart: a name in a rule that turns a flag off is another one."""
+    """Tells the lists of one value apart, such as those of users and of groups."""
     text: str
+    is_on: bool | None = None
+    """What the rule gives, if the setting is a flag."""
+
+
+class _Edit(NamedTuple):
+    removed: set[_Mention]
+    added: set[_Mention]
 
 
 def undone_edit_warnings(trial: Trial, old: SettingState, wording: Wording) -> list[Consequence]:
-    """`old` is the value that the author has edited."""
+    """`old` is the value that the change replaces."""
     new = trial.own.state
-    spans = list(_spans_that_may_undo(trial))
     is_step = (old.rollout or new.rollout) and not is_rule_edit(old, new)
-    if not spans or is_step or new.setting is None or new.setting.is_secret:
+    if is_step or new.setting is None or new.setting.is_secret:
         return []
-    old_mentions = _mentions(old)
-    new_mentions = _mentions(new)
-    removed = old_mentions - new_mentions
-    added = new_mentions - old_mentions
-    if not (removed or added):
-        return []
+    return [*_undoes_earlier_edit(trial, wording), *_is_undone_later(trial, old, wording)]
 
+
+def _undoes_earlier_edit(trial: Trial, wording: Wording) -> Iterator[Consequence]:
+    """A change for later begins with today's value, which another change may replace before."""
+    today = trial.without.changes[0].state
+    own = trial.own
+    if own.start is None or own.state.has_value_of(today):  # going back to it is no accident
+        return
+    if sentences := _what_is_undone(_edit_between(today, trial.before), today, own):
+        name = own.state.name
+        cause = _("%s is scheduled to change before then, and this value undoes a part of that.")
+        text = " ".join([cause % wording.name(name), *sentences])
+        yield Consequence(ConsequenceKind.EDIT_UNDONE, name, text, own.start)
+
+
+def _is_undone_later(trial: Trial, old: SettingState, wording: Wording) -> list[Consequence]:
+    spans = list(_spans_that_may_undo(trial))
+    if not spans:
+        return []
+    edit = _edit_between(old, trial.own.state)
     warnings = []
     for span in spans:
-        later = _mentions(span.state)
-        is_related = span.state.cases or new.setting.segment or later & old_mentions
-        if not is_related:  # a launch for everybody, or quite another list
-            continue
-        dropped = added - later
-        if span.is_return:  # a list that only the temporary value has is meant to end with it
-            places = {mention.place for mention in later}
-            dropped = {mention for mention in dropped if mention.place in places}
-        returning = removed & later
-        if returning or dropped:
-            warnings.append(_warning(span, returning, dropped, wording))
+        sentences = _what_is_undone(edit, old, span)
+        if sentences:
+            warnings.append(_warning(span, sentences, wording))
     return _first_few(warnings)
+
+
+def _edit_between(old: SettingState, new: SettingState) -> _Edit:
+    old_mentions = _mentions(old)
+    new_mentions = _mentions(new)
+    return _Edit(removed=old_mentions - new_mentions, added=new_mentions - old_mentions)
+
+
+def _what_is_undone(edit: _Edit, old: SettingState, span: Span) -> list[str]:
+    """Say which part of this edit of `old` the span's value does not have."""
+    if not (edit.removed or edit.added):
+        return []
+    state = span.state
+    later = _mentions(state)
+    is_filled_segment = later and state.setting and state.setting.segment
+    if not (state.cases or is_filled_segment or later & _mentions(old)):
+        return []  # a launch, the end of a beta, or quite another list
+    dropped = edit.added - later
+    if state.value is True:  # they get the flag without a rule
+        dropped = {mention for mention in dropped if not mention.is_on}
+    if span.is_return:  # a list that only the temporary value has is meant to end with it
+        places = {mention.place for mention in later}
+        dropped = {mention for mention in dropped if mention.place in places}
+    sentences = []
+    if returning := edit.removed & later:
+        sentences.append(_("It brings back %s.") % _listed(returning))
+    if dropped:
+        sentences.append(_("It drops %s.") % _listed(dropped))
+    return sentences
 
 
 def _spans_that_may_undo(trial: Trial) -> Iterator[Span]:
@@ -89,19 +132,18 @@ def _mentions(state: SettingState) -> set[_Mention]:
 
 def _mentions_in_rule(condition: Condition, value: object) -> Iterator[_Mention]:
     """Shares are left out, because a series of scheduled changes is meant to alter them."""
+    is_on = value if isinstance(value, bool) else None
     lists = [clause for clause in condition.comparisons if clause.operator in EQUALITIES]
     if not lists and condition.share is None:
-        yield _Mention(repr((str(condition), value)), phrase(condition))
+        yield _Mention(str(condition), phrase(condition), is_on)
     others = [str(clause) for clause in condition.comparisons if clause not in lists]
     for clause in lists:
-        place = repr((clause.attribute, clause.operator in NAMING, others, value))
+        place = repr((clause.attribute, clause.operator in NAMING, others))
         for name in clause.operands:
-            yield _Mention(place, name)
+            yield _Mention(place, name, is_on)
 
 
-def _warning(
-    span: Span, returning: set[_Mention], dropped: set[_Mention], wording: Wording
-) -> Consequence:
+def _warning(span: Span, sentences: Sequence[str], wording: Wording) -> Consequence:
     name = span.state.name
     if span.is_return:
         cause = _("The value that %(name)s goes back to (%(at)s) does not have this edit.")
@@ -110,12 +152,8 @@ def _warning(
         cause = _("The scheduled change %(id)d of %(name)s (%(at)s) does not have this edit.")
         advice = _("Make the same edit there.")
     at = wording.time(span.start or 0)
-    sentences = [cause % {"id": span.schedule_id, "name": wording.name(name), "at": at}]
-    if returning:
-        sentences.append(_("It brings back %s.") % _listed(returning))
-    if dropped:
-        sentences.append(_("It drops %s.") % _listed(dropped))
-    text = " ".join([*sentences, advice])
+    cause %= {"id": span.schedule_id, "name": wording.name(name), "at": at}
+    text = " ".join([cause, *sentences, advice])
     can_be_edited = not (span.is_return or span.state.rollout)
     schedule_id = span.schedule_id if can_be_edited else 0
     return Consequence(
@@ -124,8 +162,13 @@ def _warning(
 
 
 def _listed(mentions: set[_Mention]) -> str:
-    names = sorted({mention.text for mention in mentions})
-    return short_list(names, MAX_CHARACTERS, MAX_NAMED, write=quoted_if_word)
+    names = set()
+    for mention in mentions:
+        name = quoted_if_word(shorten(mention.text, MAX_NAME_CHARACTERS))
+        if mention.is_on is False:  # or it would seem that this person gets the flag
+            name += " " + _("(rule value: %(value)s)") % {"value": _("off")}
+        names.add(name)
+    return short_list(sorted(names), MAX_CHARACTERS, MAX_NAMED, write=str)
 
 
 def _first_few(warnings: Sequence[Consequence]) -> list[Consequence]:

@@ -13,19 +13,18 @@ from ...exceptions import ConflictError, InvalidCommandError, noop
 from ...history.states import current_state
 from ...live.attribute_checks import check_attributes
 from ...live.cache import latest
-from ...live.segment_uses import is_visible
-from ...live.segments import find_list
 from ...live.setting_state import SettingState, setting_state_of
 from ...schema import Conditional
 from ...schema.conditions import Clause, Condition
 from ...schema.conditions.comparisons import text_of
 from ...schema.conditions.conditional import EXACT, SHARE, WAFFLE_COOKIE
-from ...schema.conditions.operators import LISTED_IN, NAMING
+from ...schema.conditions.operators import NAMING
 from ...schema.strict_json import reworded
 from ...state_machine import Answer
 from ..answering.options import SettingOptions, check_options
 from ..building.command_builder import Author, expectations, known_setting
 from .list_edits import ListEdit, edit_from_python, refuse_if_not_lasting
+from .listed_values import given_by_lists, refuse_if_given_by_list
 from .plan import ChangePlan, plan_fields
 from .rollout_rules import RolloutRules
 
@@ -87,18 +86,24 @@ def plan_flag_edit(
     def lacks_edit(state: SettingState) -> bool:
         return _lacks_edit(_as_conditional(state), attribute, values, adds=adds)
 
+    def undoes_edit(later: Conditional) -> bool:
+        given = [value for value, _clause in given_by_lists(later, attribute, values, reader)]
+        others = [value for value in values if value not in given]
+        return _undoes(later, attribute, others, adds=adds)
+
     def make_plan() -> ChangePlan:
         state = _readable_state(name, expected_index)
         if rules := RolloutRules.of(state):
             plan = _plan_during_rollout(rules, attribute, values, adds=adds)
         else:
             plan = _plan_edit(state, attribute, values, adds=adds)
+        later_values = _later_values(state, plan)
         if not adds:
             edited = plan.values.get(name, _as_conditional(state))
             _refuse_if_still_listed(name, edited, attribute, values)
-            _refuse_if_in_named_list(name, edited, attribute, values, reader)
-        later_values = _later_values(state, plan)
-        is_undone = any(_undoes(later, attribute, values, adds=adds) for later in later_values)
+            for flag in (edited, *later_values):
+                refuse_if_given_by_list(name, flag, attribute, values, reader)
+        is_undone = any(map(undoes_edit, later_values))
         if is_undone and plan.is_empty and only_logs:
             problem = "The list of %s needs no edit now, but a scheduled change will alter that."
             logger.warning(problem, name)
@@ -203,44 +208,6 @@ def _refuse_if_still_listed(
             "itself. Edit the rule instead."
         )
         raise InvalidCommandError(problem, name=name, value=text_of(listed[0], is_exact=True))
-
-
-def _refuse_if_in_named_list(
-    name: str, edited: Conditional, attribute: str, values: Sequence[Any], reader: Any
-) -> None:
-    """Refuse to remove a value that would keep the flag through a rule like "user listed in X"."""
-    undecided = list(values)
-    for _text, condition, is_on in edited.rules:
-        clause, *others = condition.clauses
-        if others or clause.attribute != attribute or clause.operator not in (*NAMING, LISTED_IN):
-            continue
-        if clause.segment and not is_visible(clause.segment, reader):
-            if is_on:
-                problem = noop(
-                    "%(name)s may stay on through a list that you may not view. Edit its rules "
-                    "instead."
-                )
-                raise InvalidCommandError(problem, name=name)
-            continue
-        matched = _values_matched_by(clause, undecided)
-        if matched and is_on and clause.segment:
-            problem = noop(
-                "%(name)s would stay on for %(value)s, which is in the list %(list)s. Remove it "
-                "from that list first."
-            )
-            value = text_of(matched[0], is_exact=True)
-            raise InvalidCommandError(problem, name=name, value=value, list=clause.segment)
-        undecided = [value for value in undecided if value not in matched]
-
-
-def _values_matched_by(clause: Clause, values: Sequence[Any]) -> list[Any]:
-    lookup = clause.lookup
-    if clause.segment:
-        named_list = find_list(clause.segment, latest())
-        if named_list is None:
-            return []
-        lookup = named_list.lookup_for(clause.attribute)
-    return [value for value in values if lookup.include(value)]
 
 
 def _log_earlier_exceptions(

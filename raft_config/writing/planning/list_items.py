@@ -126,7 +126,10 @@ def _plan_list_edit(name: str, items: Sequence[Any], *, adds: bool) -> ListEdit:
     plan = ChangePlan({})
     if lacks_edit(state):
         plan = ChangePlan({name: edited}, expected={name: state.index})
-    is_undone = any(map(lacks_edit, state.later_values))
+    returning = [end.returns for _temporary, end in state.running]
+    # A change that empties the list, as at the end of a beta, is meant for later items too.
+    scheduled = [change.sets for change in state.planned if change.sets.given]
+    is_undone = any(map(lacks_edit, [*returning, *scheduled]))
     if is_undone or not plan.is_empty:
         refuse_if_not_lasting(state, plan, is_undone=is_undone)
     plan_again = partial(_plan_list_edit, name, items, adds=adds)

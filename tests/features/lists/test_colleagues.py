@@ -141,7 +141,16 @@ def undone(name, value):
             on_for("user is ann"),
             on_for("user is ann", "staff"),
             Conditional(True, {"user is ann": False}),
-            "It brings back “ann”. It drops “ann”.",
+            "It brings back “ann”. It drops “ann” (rule value: off).",
+        ),
+        ("BETA", ["ann"], [], ["ann", "ben"], ""),
+        ("CHAT", False, Conditional(True, {"user is ben": False}), on_for("user is ann"), ""),
+        (
+            "LIMIT",
+            Conditional(10, {"user is ann, ben": 20}),
+            Conditional(10, {"user is ann, ben": 30}),
+            Conditional(10, {"user is ann": 25}),
+            "It brings back “ben”.",
         ),
     ],
 )
@@ -177,6 +186,15 @@ def test_temporary_edit_is_not_compared_with_changes_after_its_end(caplog):
     config.set("BETA", ["ann", "cyd"], apply_at=in_days(3))
     config.set("BETA", ["ben"], expires_at=in_days(1))
     assert "this edit" not in caplog.text
+
+
+def test_second_scheduled_change_warns_that_it_undoes_the_first(caplog):
+    config.BETA = ["ann", "ben"]
+    config.set("BETA", ["ann"], apply_at=in_days(1))
+    config.set("BETA", ["ann", "ben"], apply_at=in_days(3))
+    assert "undoes" not in caplog.text
+    config.set("BETA", ["ann", "ben", "cyd"], apply_at=in_days(2))
+    assert "this value undoes a part of that. It brings back “ben”." in caplog.text
 
 
 def test_many_scheduled_changes_are_counted():
@@ -227,6 +245,19 @@ def test_change_after_the_deadline_does_not_concern_a_request(deploy, editor, ca
     assert "also changes" not in caplog.text
     filed(config.set, "BETA", ["ben"], apply_at=in_days(6))
     assert "also changes" in caplog.text
+
+
+@pytest.mark.parametrize("time", ["apply_at", "expires_at"])
+def test_request_for_the_same_value_at_other_times_gets_out_of_date(deploy, editor, caplog, time):
+    deploy(BETA=segment(approval=True))
+    number = filed(config.set, "BETA", ["ann"], **{time: in_days(1)})
+    assert "also changes" not in editor.text(f"{LIST}requests/{number}/")
+    with approvals.without_approval("A test"):
+        config.BETA = ["ann"]
+        assert "also changes" in caplog.text
+        config.BETA = ["ben"]
+    for shown in (editor.text(f"{LIST}requests/{number}/"), run("requests").out):
+        assert re.findall(r"\b(ann|ben)\b", shown) == ["ann"]
 
 
 # -- differences

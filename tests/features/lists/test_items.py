@@ -222,6 +222,34 @@ def test_flag_cannot_be_taken_from_somebody_whom_a_list_gives_it():
     assert who_has("CHAT") == ["ann"]
 
 
+def test_refusal_names_the_list_that_would_keep_somebody_out(deploy):
+    config.CHAT = on_for("user not listed in BLOCKED")
+    deploy(BLOCKED=None, BANNED=segment(renamed_from="BLOCKED"))
+    with pytest.raises(InvalidCommandError, match="not in the list BANNED"):
+        remove_from_flag("CHAT", "user", "ann")
+    config.add_items("BANNED", "ann")
+    assert not remove_from_flag("CHAT", "user", "ann")
+    deploy(BLOCKED=None)
+    assert not remove_from_flag("CHAT", "user", "ben")
+    assert "BLOCKED: neither declared nor stored" in run("stale").out
+
+
+def test_list_of_a_scheduled_rule_counts():
+    config.BETA = ["ann"]
+    config.set("CHAT", FOR_BETA, apply_at=in_days(1))
+    assert add_to_flag("CHAT", "user", "ann")
+    with pytest.raises(InvalidCommandError, match="would undo"):
+        add_to_flag("CHAT", "user", "ben")
+    with pytest.raises(InvalidCommandError, match="in the list BETA"):
+        remove_from_flag("CHAT", "user", "ann")
+
+
+def test_scheduled_end_of_the_beta_lets_testers_join_until_then():
+    config.set("BETA", [], apply_at=in_days(30))
+    assert "Another scheduled change sets BETA" in run("add", "BETA", "ann").out
+    assert config.BETA == ["ann"]
+
+
 def test_only_add_to_flag_accepts_a_name_that_the_schedule_will_drop():
     config.CHAT = on_for("user is ann")
     config.set("CHAT", on_for("user is ben"), apply_at=in_days(1))

@@ -109,6 +109,7 @@ def test_each_use_counts_for_the_page_an_edit_unused_and_prune(deploy, editor, t
     use()
     assert "Used by CHAT" in editor.text(page("BETA"))
     assert "in CHAT, whose rules name BETA" in run("add", "BETA", "ann").out
+    assert "CHAT" not in run("set", "BETA", "ann").out
     config.BLOCKED = ["ben"]
     unnamed = run("unused", tmp_path, "--json").json["unnamed"]
     assert {"BETA", "BLOCKED"}.intersection(unnamed) == {"BLOCKED"}
