@@ -30,6 +30,7 @@ from ..approvals import requests
 from ..cluster.report.finding_types import Finding
 from ..cluster.report.status import is_single_site
 from ..exceptions import RaftConfigError
+from ..forms.media import media_html
 from ..health import log_quietly
 from ..live.tracebacks import hides_secrets
 from ..models import Change, Node, ScheduledChange, StoredValue
@@ -40,7 +41,6 @@ from . import database_failures, problems
 from .carried_input import fits, inline_uploads, is_upload, posted_fields, seal_fields, unseal
 from .change_preview import ASKS_FOR_EFFECT
 from .csrf import Continuation, csrf_refusal, lacks_only_token, renew_token
-from .forms.media import media_html
 from .index import CLUSTER_PAGE_NAME, ReadOnlyAdmin, Request
 from .large_forms import limits_for_script, read_form
 from .problems import PageError, PageProblem, with_lost_files_advice

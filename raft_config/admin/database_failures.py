@@ -15,12 +15,12 @@ from django.http import HttpRequest
 from django.utils.translation import gettext_lazy as _
 
 from .. import permissions
+from ..forms.shown import load_shown
 from ..schema import display, label_of
 from ..storage.vendors import WriteFault
 from ..storage.write_faults import classify_fault, is_fault_of_database
 from .forms.conditions import HAS_RULES, ConditionsForm
 from .forms.settings import SettingsForm
-from .forms.shown import load_shown
 from .forms.why_and_when import Period
 from .problems import OUTCOME_UNKNOWN, PageProblem, not_stored
 from .times import with_zone

@@ -10,6 +10,9 @@ from django import forms
 from django.http import QueryDict
 from django.utils.translation import gettext as _
 
+from ...forms.inputs import field_of, is_untouched
+from ...forms.shown import Shown
+from ...forms.unreadable import decode_each
 from ...live.setting_state import setting_state_of, state_in
 from ...schema import Conditional, Setting
 from ...schema.conditions import parse_condition
@@ -19,10 +22,7 @@ from ...schema.strict_json import UnreadableValue
 from ...state_machine import Value
 from ...writing.planning.rollout_rules import RolloutRules
 from .condition_field import BLANK, IF, ConditionField, row_numbers, typed_condition
-from .inputs import field_of, is_untouched
 from .settings import RESET, VALUE, SettingsForm
-from .shown import Shown
-from .unreadable import decode_each
 
 THEN: Final = "then-"
 HAS_RULES: Final = "rules"

@@ -13,15 +13,15 @@ from django.http import QueryDict
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_lazy
 
+from ...forms.inputs import field_of, number_input
+from ...forms.wrapped_fields import DURATION_UNITS
 from ...live.setting_state import SettingState
 from ...rollouts import changes
 from ...rollouts.shares import suggested_conditions
 from ...schema import Conditional, Setting
 from ...schema.text import parse_decimal, seconds_in
 from .condition_field import BLANK, IF, ConditionField, row_numbers
-from .inputs import field_of, number_input
 from .why_and_when import CommentForm
-from .wrapped_fields import DURATION_UNITS
 
 AMOUNT: Final = "for-"
 UNIT: Final = "unit-"

@@ -19,14 +19,14 @@ from django import forms
 from django.http import QueryDict
 from django.utils.translation import gettext_lazy as _
 
+from ...forms.inputs import field_of, is_untouched
+from ...forms.shown import Shown, decode_shown, dump_shown, load_shown, shown_state
 from ...history.states import current_states
 from ...live.setting_state import setting_state_of, state_in
 from ...schema import Setting
 from ...state_machine import Value, has_conditions
 from ...writing.planning.plan import ChangePlan
-from .inputs import field_of, is_untouched
 from .merging import with_both_additions
-from .shown import Shown, decode_shown, dump_shown, load_shown, shown_state
 from .why_and_when import WhenForm
 
 VALUE: Final = "value-"

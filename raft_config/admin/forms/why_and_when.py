@@ -11,9 +11,9 @@ from django.http import QueryDict
 from django.utils.timezone import get_current_timezone
 from django.utils.translation import gettext_lazy as _
 
+from ...forms.bound_field import NeverRequiredBoundField
 from ...models import MAX_COMMENT_CHARACTERS
 from ...schema.fields import DateTimeField
-from .bound_field import NeverRequiredBoundField
 
 NOW: Final = "now"
 LATER: Final = "later"

@@ -12,6 +12,7 @@ from django.utils.translation import gettext as _
 
 from ... import permissions
 from ...exceptions import InvalidCommandError, NotPendingError, RaftConfigError
+from ...forms.shown import load_shown
 from ...history.forecast import timeline_of
 from ...history.states import current_states
 from ...history.timeline_text import gaps_in_words
@@ -26,7 +27,6 @@ from ..carried_input import posted_fields
 from ..change_preview import missing_driver
 from ..changes import scheduled_rows, short_labels, stored_values
 from ..csrf import accepts_continuation
-from ..forms.shown import load_shown
 from ..plan_review import PlanReview
 from ..problems import PageError, PageProblem, bad_request, message_of, not_found
 from ..saving import SavingView

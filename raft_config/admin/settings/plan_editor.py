@@ -13,6 +13,7 @@ from django.http import HttpRequest, HttpResponseBase, HttpResponseRedirect, Que
 from django.utils.translation import gettext as _
 
 from ... import history
+from ...forms.shown import Shown, dump_shown
 from ...history.timeline_text import timeline_in_words
 from ...schema import Setting, declared
 from ...state_machine import Scheduled, Value, is_end
@@ -28,7 +29,6 @@ from ..changes import short_labels
 from ..forms.condition_field import IF, row_numbers
 from ..forms.conditions import ConditionsForm
 from ..forms.settings import SettingsForm
-from ..forms.shown import Shown, dump_shown
 from ..forms.vocabulary import vocabulary
 from ..forms.why_and_when import Period
 from ..problems import PageProblem, not_stored

@@ -10,15 +10,15 @@ from django import forms
 from django.core.validators import BaseValidator, MaxValueValidator, MinValueValidator
 from django.utils.translation import gettext as _
 
+from ...forms.inputs import STANDS_IN
+from ...forms.media import is_editor
+from ...forms.wrapped_fields import DurationInput, JSONTextField
 from ...schema import shorten
 from ...schema.files import StoredFile
 from ...schema.formatting import plain_in_words
 from ...schema.pictures import PICTURE_TYPES
 from ...schema.text import empty_word
-from ..forms.inputs import STANDS_IN
-from ..forms.media import is_editor
 from ..forms.settings import CHOICE, RESET, VALUE, SettingsForm
-from ..forms.wrapped_fields import DurationInput, JSONTextField
 from .details import SettingDetails
 from .summary import Summary
 

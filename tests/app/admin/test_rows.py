@@ -13,12 +13,12 @@ from raft_config.admin.change_preview import (
     without_repetitions,
     without_replaced,
 )
-from raft_config.admin.forms.inputs import field_of
 from raft_config.admin.settings.details import SettingDetails
 from raft_config.admin.settings.row import Row
 from raft_config.admin.settings.summary import Summary
 from raft_config.admin.wording import WORDING
 from raft_config.exceptions import AwaitingApprovalError
+from raft_config.forms.inputs import field_of
 from raft_config.history.states import current_state
 from raft_config.schema import declared
 from raft_config.writing.forecasting.consequences import Consequence, ConsequenceKind

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from raft_config.admin.forms.settings import SettingsForm
-from raft_config.admin.forms.shown import Shown, load_shown
+from raft_config.forms.shown import Shown, load_shown
 from raft_config.schema import Setting, declared
 from raft_config.state_machine import Value
 from raft_config.state_machine.switching import switched_text

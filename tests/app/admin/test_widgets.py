@@ -8,9 +8,9 @@ from django import forms
 from django.core.validators import MaxValueValidator, MinValueValidator
 from django.utils import timezone
 
-from raft_config.admin.forms.inputs import MAX_IN_TEXT_INPUT, STANDS_IN, field_of
 from raft_config.admin.forms.settings import SettingsForm
-from raft_config.admin.forms.unreadable import may_show
+from raft_config.forms.inputs import MAX_IN_TEXT_INPUT, STANDS_IN, field_of
+from raft_config.forms.unreadable import may_show
 from raft_config.schema import Setting, declared
 from raft_config.schema.masking import revealing_unknown
 

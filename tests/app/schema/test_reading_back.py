@@ -15,8 +15,8 @@ from django.utils.translation import gettext_lazy
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from raft_config.admin.forms.inputs import field_of
 from raft_config.exchange import read_settings
+from raft_config.forms.inputs import field_of
 from raft_config.schema import Setting, display
 from raft_config.schema.kinds import BUILTIN
 from raft_config.schema.lists import SIMPLE_KINDS

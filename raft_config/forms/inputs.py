@@ -16,12 +16,12 @@ from django.core.exceptions import ValidationError
 from django.core.validators import MinValueValidator
 from django.utils.timezone import is_aware, now
 
-from ...schema import Setting
-from ...schema.constance import StringSetting
-from ...schema.fields import add_missing_choices
-from ...schema.kinds import BUILTIN
-from ...schema.strict_json import UnreadableValue
-from ...schema.text import read_duration
+from ..schema import Setting
+from ..schema.constance import StringSetting
+from ..schema.fields import add_missing_choices
+from ..schema.kinds import BUILTIN
+from ..schema.strict_json import UnreadableValue
+from ..schema.text import read_duration
 from .datetime_field import LocalDateTimeField
 from .media import is_editor, stand_in
 from .own_widgets import (

@@ -7,11 +7,13 @@ used only for the main value on its setting's own page. Elsewhere, a plain input
 from __future__ import annotations
 
 import re
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from django import forms
-from django.contrib.admin import ModelAdmin
 from django.utils.safestring import SafeString
+
+if TYPE_CHECKING:
+    from django.contrib.admin import ModelAdmin
 
 _FILLED_IN: Final = (forms.widgets.Input, forms.widgets.ChoiceWidget, forms.MultiWidget)
 _AFTER_TAG_NAME: Final = re.compile(r"(?:(?<=<script)|(?<=<link))(?=[\s>])")

@@ -14,7 +14,7 @@ from django import forms
 from django.utils.html import format_html
 from django.utils.safestring import SafeString
 
-from ...schema import label_of
+from ..schema import label_of
 
 _INPUT_TAG: Final = re.compile(r"""<(?:input|select|textarea)\b(?:"[^"]*"|'[^']*'|[^"'>])*>""")
 _QUOTED_OR_REQUIRED: Final = re.compile(r"""("[^"]*"|'[^']*')|\srequired(?:="\w*")?(?=[\s/>])""")

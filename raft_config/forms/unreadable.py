@@ -12,14 +12,14 @@ from typing import Any
 
 from django import forms
 
-from ...schema import Conditional, SchemaError, Setting
-from ...schema.encryption import token_of
-from ...schema.fields import add_missing_choices
-from ...schema.formatting import plain_in_words
-from ...schema.kinds import BUILTIN, ITEM_KINDS, Encoder, loaded_items
-from ...schema.lists import in_quotes_if_needed
-from ...schema.masking import reveals_unknown
-from ...schema.strict_json import UnreadableValue, parse_cases
+from ..schema import Conditional, SchemaError, Setting
+from ..schema.encryption import token_of
+from ..schema.fields import add_missing_choices
+from ..schema.formatting import plain_in_words
+from ..schema.kinds import BUILTIN, ITEM_KINDS, Encoder, loaded_items
+from ..schema.lists import in_quotes_if_needed
+from ..schema.masking import reveals_unknown
+from ..schema.strict_json import UnreadableValue, parse_cases
 from .wrapped_fields import JSONTextField
 
 

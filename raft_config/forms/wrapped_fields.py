@@ -17,14 +17,14 @@ from django.utils.timezone import get_current_timezone
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_lazy
 
-from ...conf.translation import localized_message
-from ...schema import SchemaError, Setting, shorten
-from ...schema.kinds import Encoder
-from ...schema.list_input import without_empty_word
-from ...schema.lists import NUMBERS, Items, at_line, is_json
-from ...schema.size import require_room_for_json
-from ...schema.strict_json import parse_json, plain_value
-from ...schema.text import (
+from ..conf.translation import localized_message
+from ..schema import SchemaError, Setting, shorten
+from ..schema.kinds import Encoder
+from ..schema.list_input import without_empty_word
+from ..schema.lists import NUMBERS, Items, at_line, is_json
+from ..schema.size import require_room_for_json
+from ..schema.strict_json import parse_json, plain_value
+from ..schema.text import (
     amount_and_unit,
     parse_decimal,
     seconds_in,

@@ -1,0 +1,1 @@
+"""The inputs of settings, for any form that edits them."""
