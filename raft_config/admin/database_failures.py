@@ -20,7 +20,7 @@ from ..schema import display, label_of
 from ..storage.vendors import WriteFault
 from ..storage.write_faults import classify_fault, is_fault_of_database
 from .forms.conditions import HAS_RULES, ConditionsForm
-from .forms.settings import SettingsForm
+from .forms.settings import EditorForm
 from .forms.why_and_when import Period
 from .problems import OUTCOME_UNKNOWN, PageProblem, not_stored
 from .times import with_zone
@@ -79,7 +79,7 @@ def _changes_in_words(request: HttpRequest) -> Iterator[tuple[str, str]]:
     if not settings:
         return
     has_rules = HAS_RULES in request.POST and len(settings) == 1
-    form_class = ConditionsForm if has_rules else SettingsForm
+    form_class = ConditionsForm if has_rules else EditorForm
     form = form_class(settings, {}, request.POST)
     form.full_clean()
     plan = form.own_plan()

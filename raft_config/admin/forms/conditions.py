@@ -22,7 +22,7 @@ from ...schema.strict_json import UnreadableValue
 from ...state_machine import Value
 from ...writing.planning.rollout_rules import RolloutRules
 from .condition_field import BLANK, IF, ConditionField, row_numbers, typed_condition
-from .settings import RESET, VALUE, SettingsForm
+from .settings import RESET, VALUE, EditorForm
 
 THEN: Final = "then-"
 HAS_RULES: Final = "rules"
@@ -41,7 +41,7 @@ class RuleRow:
     belongs_to_rollout: bool = False
 
 
-class ConditionsForm(SettingsForm):
+class ConditionsForm(EditorForm):
     """Changes only the value, unless a rule was edited too. Empty rows are ignored."""
 
     has_editors = True

@@ -38,7 +38,7 @@ THEIRS: Final = "theirs"
 BOTH: Final = "both"
 
 
-class SettingsForm(WhenForm):
+class EditorForm(WhenForm):
     """`settings` are the settings that the user may change; `stored` has the current values."""
 
     has_editors = False
@@ -255,13 +255,13 @@ class SettingsForm(WhenForm):
         shown = {"shown": dump_shown(self.seen), "conflicts": dump_shown(self.conflicting)}
         return super().carries() | shown
 
-    def with_data(self, data: QueryDict) -> SettingsForm:
+    def with_data(self, data: QueryDict) -> EditorForm:
         """Return a cleaned copy of the form, bound to `data`."""
         form = type(self)(self.settings, self.stored, data)
         form.full_clean()
         return form
 
-    def only_touched(self) -> SettingsForm:
+    def only_touched(self) -> EditorForm:
         """A copy of the form with only the settings that were touched, if there are any."""
         typed_or_conflicting = self.typed_names.union(self.conflicting)
         touched = [
@@ -279,7 +279,7 @@ class SettingsForm(WhenForm):
         data["shown"] = dump_shown({name: self.seen[name] for name in touched})
         return self.with_data(data)
 
-    def after_conflict(self, names: Collection[str]) -> SettingsForm:
+    def after_conflict(self, names: Collection[str]) -> EditorForm:
         """Return a copy based on the current values that asks "theirs or yours" for `names`."""
         present = self.present()
         data = self.posted.copy()

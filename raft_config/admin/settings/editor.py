@@ -46,7 +46,7 @@ from ..change_preview import (
     without_replaced,
 )
 from ..changes import short_labels, stored_values
-from ..forms.settings import CHOICE, VALUE, SettingsForm
+from ..forms.settings import CHOICE, VALUE, EditorForm
 from ..forms.why_and_when import Period
 from ..offers import Offer, chosen_key, interpretation_offers, offers_for
 from ..problems import (
@@ -92,8 +92,8 @@ class Conflict:
 class Editor(SavingView):
     """Handles one request to a page of the editor."""
 
-    form_class: type[SettingsForm] = SettingsForm
-    form: SettingsForm
+    form_class: type[EditorForm] = EditorForm
+    form: EditorForm
 
     def __init__(self, page: PageAdmin, request: HttpRequest, target: EditorScope) -> None:
         super().__init__(page, request)

@@ -28,7 +28,7 @@ from ..base import PageAdmin
 from ..changes import short_labels
 from ..forms.condition_field import IF, row_numbers
 from ..forms.conditions import ConditionsForm
-from ..forms.settings import SettingsForm
+from ..forms.settings import EditorForm
 from ..forms.vocabulary import vocabulary
 from ..forms.why_and_when import Period
 from ..problems import PageProblem, not_stored
@@ -40,7 +40,7 @@ SEEN_SCHEDULE_ID: Final = "plan"
 """The hidden field with the id of the scheduled change that the user saw; 0 if it is gone."""
 
 
-class ValuesForm(SettingsForm):
+class ValuesForm(EditorForm):
     """For a secret, or a scheduled change of several settings. Conditions stay as scheduled."""
 
     has_editors = True

@@ -18,7 +18,7 @@ from ...schema.files import StoredFile
 from ...schema.formatting import plain_in_words
 from ...schema.pictures import PICTURE_TYPES
 from ...schema.text import empty_word
-from ..forms.settings import CHOICE, RESET, VALUE, SettingsForm
+from ..forms.settings import CHOICE, RESET, VALUE, EditorForm
 from .details import SettingDetails
 from .summary import Summary
 
@@ -42,7 +42,7 @@ class Row:
     """The encrypted form of a secret that was typed but is not saved yet."""
 
     @classmethod
-    def of(cls, details: SettingDetails, form: SettingsForm) -> Row:
+    def of(cls, details: SettingDetails, form: EditorForm) -> Row:
         names = (prefix + details.name for prefix in (VALUE, RESET, CHOICE))
         value, reset, choice = (form[name] if name in form.fields else None for name in names)
         return cls(details, value, reset, choice)

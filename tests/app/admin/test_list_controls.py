@@ -8,7 +8,7 @@ from django.http import QueryDict
 
 from raft_config import Conditional, Setting, config
 from raft_config.admin.changes import stored_values
-from raft_config.admin.forms.settings import SettingsForm
+from raft_config.admin.forms.settings import EditorForm
 from raft_config.admin.settings.details import load_details
 from raft_config.admin.settings.row import Row
 from raft_config.admin.settings.search import ListForm
@@ -30,7 +30,7 @@ def test_only_a_short_value_on_one_line_has_its_input_unfolded(update_raft_confi
         "SEVERAL_CHOICES": Setting(["s"], choices=[("s", "Small"), ("l", "Large")]),
     }
     update_raft_config(SETTINGS=settings)
-    form = SettingsForm(declared(), {})
+    form = EditorForm(declared(), {})
     details = load_details(declared(), {}, admin_user)
     rows = {name: Row.of(details[name], form) for name in settings}
 

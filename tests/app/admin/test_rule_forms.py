@@ -12,7 +12,7 @@ from raft_config import Conditional
 from raft_config.admin.forms.condition_field import ConditionField, ConditionInput, row_numbers
 from raft_config.admin.forms.conditions import ConditionsForm
 from raft_config.admin.forms.rollouts import StartForm
-from raft_config.admin.forms.settings import SettingsForm
+from raft_config.admin.forms.settings import EditorForm
 from raft_config.admin.forms.vocabulary import vocabulary
 from raft_config.live.setting_state import state_in
 from raft_config.schema import Setting, declared, for_everybody
@@ -180,11 +180,11 @@ def test_value_of_another_type_is_converted_by_saving_its_own_form_untouched():
 
 @pytest.mark.usefixtures("may_change_everything")
 def test_unreadable_rules_do_not_block_a_list_in_which_they_are_untouched():
-    form = SettingsForm(declared(), {"LIMIT": stored_value("few", ["staff", "many"])})
+    form = EditorForm(declared(), {"LIMIT": stored_value("few", ["staff", "many"])})
     assert saved_values(submit(form, {})) == {}
 
 
-@pytest.mark.parametrize("form_class", [SettingsForm, ConditionsForm])
+@pytest.mark.parametrize("form_class", [EditorForm, ConditionsForm])
 @pytest.mark.parametrize("sees_it", [True, False])
 def test_removed_enum_member_can_be_replaced_beside_readable_rules(
     set_raft_config, form_class, sees_it

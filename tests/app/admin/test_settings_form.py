@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from raft_config.admin.forms.settings import SettingsForm
+from raft_config.admin.forms.settings import EditorForm
 from raft_config.forms.shown import Shown, load_shown
 from raft_config.schema import Setting, declared
 from raft_config.state_machine import Value
@@ -27,7 +27,7 @@ def configured(set_raft_config):
 
 @pytest.fixture
 def form():
-    return SettingsForm(declared(), STORED)
+    return EditorForm(declared(), STORED)
 
 
 def in_conflict(form, typed):
@@ -108,7 +108,7 @@ def test_hidden_field_cannot_carry_an_encrypted_value():
 
 
 def test_setting_that_is_no_longer_secret_can_be_edited():
-    form = SettingsForm(declared(), {"NAME": Value(SECRET.encode("hunter2"), 5)})
+    form = EditorForm(declared(), {"NAME": Value(SECRET.encode("hunter2"), 5)})
     sent = submit(form, {"value-NAME": "Dairy"})
     assert not sent.is_outdated
     assert saved_values(sent) == {"NAME": "Dairy"}

@@ -8,7 +8,7 @@ from django import forms
 from django.core.validators import MaxValueValidator, MinValueValidator
 from django.utils import timezone
 
-from raft_config.admin.forms.settings import SettingsForm
+from raft_config.admin.forms.settings import EditorForm
 from raft_config.forms.inputs import MAX_IN_TEXT_INPUT, STANDS_IN, field_of
 from raft_config.forms.unreadable import may_show
 from raft_config.schema import Setting, declared
@@ -38,7 +38,7 @@ def form_of(set_raft_config):
     def build(setting, stored=None):
         set_raft_config(SETTINGS={"KEY": setting})
         values = {} if stored is None else {"KEY": stored_value(stored)}
-        return SettingsForm(declared(), values)
+        return EditorForm(declared(), values)
 
     return build
 
