@@ -14,6 +14,7 @@ from typing import Any, Final
 from django import forms
 from django.core.exceptions import ValidationError
 from django.core.validators import MinValueValidator
+from django.http import QueryDict
 from django.utils.timezone import is_aware, now
 
 from ..schema import Setting
@@ -60,21 +61,31 @@ def field_of(
     data: Mapping[str, Any] | None = None,
     *,
     with_editor: bool = False,
+    widget: forms.Widget | None = None,
 ) -> forms.Field:
     """The form field for a setting, with `value` as its initial value unless it is secret.
 
     `key` is the field's name in the form. `data` is the posted data, which the widget must be able
-    to hold too.
+    to hold too. `widget` replaces the setting's own.
     """
     if isinstance(value, UnreadableValue):
         return with_unreadable_value(field_of(name, setting, setting.default, key), setting, value)
-    field = setting.formfield()
+    field = _formfield(setting, widget)
     field.label = name
     if not setting.is_secret:
         field.initial = value
         field = _with_input(field, setting, key, data, with_editor=with_editor)
-    if has_custom_value_lookup(field.widget):
+    if key != name and has_custom_value_lookup(field.widget):
         read_by_setting_name(name, field.widget)
+    return field
+
+
+def _formfield(setting: Setting[Any], widget: forms.Widget | None) -> forms.Field:
+    if widget is None:
+        return setting.formfield()
+    field = setting.formfield(widget=widget)
+    if isinstance(field, forms.ChoiceField):  # a project's field was built with another widget
+        field.widget.choices = field.choices
     return field
 
 
@@ -99,7 +110,8 @@ def _with_input(
         parts = zip(field.widget.widgets, _texts(field), strict=True)
         field.widget.widgets = [_widget_that_holds(widget, [text]) for widget, text in parts]
     else:
-        _adapt_widget(field, setting, (data or {}).get(key, ""))
+        sent = (data or {}).get(key, "")
+        _adapt_widget(field, setting, str(sent))
     if data and isinstance(field, LocalDateTimeField):
         field.read_extra_inputs(data)
     if lacks_editor:
@@ -219,12 +231,17 @@ def is_untouched(
     *,
     with_editor: bool = False,
 ) -> bool:
+    """`is_sent_as_shown`, for the setting's own field."""
+    field = field_of(name, setting, value, key, with_editor=with_editor)
+    return is_sent_as_shown(field, value, key, data)
+
+
+def is_sent_as_shown(field: forms.Field, value: Any, key: str, data: Mapping[str, Any]) -> bool:
     """Whether the input for `value` was submitted unchanged, or not submitted at all.
 
     The strings are compared first, because parsing may change a value (surrounding whitespace,
     fractions of a second), and an untouched field must never be saved.
     """
-    field = field_of(name, setting, value, key, with_editor=with_editor)
     if field.widget.value_omitted_from_data(data, {}, key):
         return True
     if isinstance(field, LocalDateTimeField):
@@ -244,3 +261,11 @@ def is_untouched(
         is_choice = isinstance(field, forms.ChoiceField)
         return not field.has_changed(field.initial, sent) if is_choice else [sent] == shown
     return [sent] == shown or not field.has_changed(value, sent)
+
+
+def with_plain_line_ends(data: QueryDict) -> QueryDict:
+    """Normalize line breaks to LF. Browsers submit those of a textarea as CR LF."""
+    normalized = data.copy()
+    for name, values in data.lists():
+        normalized.setlist(name, [value.replace("\r\n", "\n") for value in values])
+    return normalized

@@ -12,6 +12,7 @@ from typing import Any
 
 from django import forms
 
+from ..live.setting_state import SettingState
 from ..schema import Conditional, SchemaError, Setting
 from ..schema.encryption import token_of
 from ..schema.fields import add_missing_choices
@@ -20,6 +21,7 @@ from ..schema.kinds import BUILTIN, ITEM_KINDS, Encoder, loaded_items
 from ..schema.lists import in_quotes_if_needed
 from ..schema.masking import reveals_unknown
 from ..schema.strict_json import UnreadableValue, parse_cases
+from ..state_machine import has_conditions
 from .wrapped_fields import JSONTextField
 
 
@@ -37,6 +39,11 @@ def may_show(setting: Setting[Any], text: str) -> bool:
         return False
     is_still_a_list = isinstance(raw, list) and setting.kind_name in ("list", "choices")
     return is_still_a_list or reveals_unknown()
+
+
+def would_lose_rules(state: SettingState) -> bool:
+    """Whether saving a new value would drop existing rules, because they are unreadable."""
+    return has_conditions(state.value_text) and bool(state.problem) and not state.cases
 
 
 def decode_each(setting: Setting[Any], text: str) -> Conditional:

@@ -19,12 +19,13 @@ from django import forms
 from django.http import QueryDict
 from django.utils.translation import gettext_lazy as _
 
-from ...forms.inputs import field_of, is_untouched
+from ...forms.inputs import field_of, is_untouched, with_plain_line_ends
 from ...forms.shown import Shown, decode_shown, dump_shown, load_shown, shown_state
+from ...forms.unreadable import would_lose_rules
 from ...history.states import current_states
 from ...live.setting_state import setting_state_of, state_in
 from ...schema import Setting
-from ...state_machine import Value, has_conditions
+from ...state_machine import Value
 from ...writing.planning.plan import ChangePlan
 from .merging import with_both_additions
 from .why_and_when import WhenForm
@@ -50,7 +51,7 @@ class EditorForm(WhenForm):
         stored: Mapping[str, Value],
         data: QueryDict | None = None,
     ) -> None:
-        self.posted = _with_plain_line_ends(data or QueryDict())
+        self.posted = with_plain_line_ends(data or QueryDict())
         super().__init__(None if data is None else self.posted)
         self.settings = settings
         self.stored = stored
@@ -153,10 +154,7 @@ class EditorForm(WhenForm):
         return with_both_additions(before.given, theirs.given, self.typed_values().get(name))
 
     def _would_lose_rules(self, name: str) -> bool:
-        """Whether saving a new value would drop existing rules, because they are unreadable."""
-        text = self.seen[name].text
-        state = state_in(name, text)
-        return has_conditions(text) and bool(state.problem) and not state.cases
+        return would_lose_rules(state_in(name, self.seen[name].text))
 
     def ask_for_choices(self) -> None:
         """Drop the errors about missing choices: the user has not been asked for them yet."""
@@ -291,11 +289,3 @@ class EditorForm(WhenForm):
         for name in names:
             data.pop(CHOICE + name, None)
         return self.with_data(data)
-
-
-def _with_plain_line_ends(data: QueryDict) -> QueryDict:
-    """Normalize line breaks to LF. Browsers submit those of a textarea as CR LF."""
-    normalized = data.copy()
-    for name, values in data.lists():
-        normalized.setlist(name, [value.replace("\r\n", "\n") for value in values])
-    return normalized
