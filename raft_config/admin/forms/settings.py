@@ -149,9 +149,10 @@ class EditorForm(WhenForm):
         theirs = state_in(name, self.seen[name].text)
         if any(state.problem or state.rollout_record for state in (before, theirs)):
             return None
-        if current_states([name], self.stored)[name].end:
+        merged = with_both_additions(before.given, theirs.given, self.typed_values().get(name))
+        if merged is not None and current_states([name], self.stored)[name].end:
             return None  # saving could make their temporary names permanent
-        return with_both_additions(before.given, theirs.given, self.typed_values().get(name))
+        return merged
 
     def _would_lose_rules(self, name: str) -> bool:
         return would_lose_rules(state_in(name, self.seen[name].text))
