@@ -131,12 +131,11 @@ class SettingInput:
         # An untouched input has a new value only if `clean` has derived one from `self.base`.
         earlier = self.shown if self.is_edited else self.base.as_shown()
         self.base = present
-        is_stored = present.is_stored(value)
-        if present.obstacle() and not is_stored:
-            return present.obstacle()
+        if obstacle := present.obstacle():
+            return obstacle
         if self.is_edited:  # a conflict is reported once, and the next save goes ahead
             self.shown = present.as_shown()
-        return "" if is_stored else present.conflict_with(earlier)
+        return "" if present.is_stored(value) else present.conflict_with(earlier)
 
 
 def _initial_error(name: str) -> ImproperlyConfigured:

@@ -192,3 +192,15 @@ def test_value_of_the_environment_is_shown_but_not_saved(declare, monkeypatch):
 def test_override_of_a_test_is_shown():
     with override_config(LIMIT=Conditional(7, {"staff": 8})):
         assert form_of("LIMIT")()["LIMIT"].value() == 7
+
+
+def test_editor_keeps_its_script():
+    class Editor(forms.Textarea):
+        media = forms.Media(js=["editor.js"])
+
+    assert "editor.js" in str(form_of("BANNER", meta={"widgets": {"BANNER": Editor}})().media)
+
+
+def test_input_that_a_template_builds_itself_is_not_required():
+    (widget,) = form_of("LIMIT")()["LIMIT"].subwidgets
+    assert "required" not in widget.data["attrs"]

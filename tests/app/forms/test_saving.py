@@ -226,3 +226,30 @@ def test_unknown_user_in_a_named_list_is_reported_to_those_who_see_users(
         "“z” is not a known user on this node."
     ]
     assert config.context(user=bob).LIMIT == 20
+
+
+def test_temporary_value_does_not_count_as_the_same_edit():
+    tab = Form()
+    config.set("LIMIT", 5, expires_at=tomorrow())
+    assert "temporary value" in send(tab, LIMIT="5").errors["LIMIT"][0]
+
+
+def test_scheduled_temporary_list_without_the_new_item_gets_a_warning(declare):
+    declare(TAGS=Setting(["a"]))
+    config.set("TAGS", ["a", "z"], apply_at=tomorrow(), expires_at=tomorrow() + 60)
+    (warning,) = warnings_of(send(form_of("TAGS")(), TAGS="a\nb"))
+    assert warning.startswith("A scheduled change will replace this value of TAGS")
+
+
+def test_saved_form_does_not_hide_a_change_that_followed_at_once(monkeypatch):
+    write = settings_form.write
+
+    def write_and_be_overtaken(*arguments):
+        outcome = write(*arguments)
+        config.set("LIMIT", 20)
+        return outcome
+
+    monkeypatch.setattr(settings_form, "write", write_and_be_overtaken)
+    form = send(Form(), LIMIT="5")
+    saved(form)
+    assert send(form).errors == {"LIMIT": CHANGED_TO_20}
