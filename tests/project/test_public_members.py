@@ -19,8 +19,11 @@ from raft_config import (
     history,
     rollouts,
 )
+from raft_config.forms import SettingsFormView
 from raft_config.memory import MemoryNetwork, MemoryNode
 from tools.public_names import listed_entries
+
+from ..app.forms.conftest import form_of
 
 MEMBERS = {entry.path.split(".")[-1]: entry.members for entry in listed_entries() if entry.members}
 
@@ -70,6 +73,8 @@ def test_each_documented_member_exists(site, admin_user):
     received = {
         "Settings": [Settings],
         "DeclaredConfig": [config],
+        "SettingsForm": [form_of("LIMIT")()],
+        "SettingsFormView": [SettingsFormView],
         "Explanation": [config.explain("LIMIT")],
         "Verdict": [config.explain("LIMIT", user=admin_user).verdicts[0]],
         "Meta": [config.meta],

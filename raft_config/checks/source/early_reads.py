@@ -26,7 +26,7 @@ from .project_names import OURS, is_config
 
 _FLAG_FUNCTIONS: Final = (f"{OURS}.flags.flag_is_active", f"{OURS}.flags.switch_is_active")
 _READING_METHODS: Final = frozenset(
-    {"all", "as_dict", "get", "get_many", "is_switched_off", "latest", "read"}
+    {"all", "as_dict", "base_value", "get", "get_many", "is_switched_off", "latest", "read"}
 )
 _SHORT_LIVED: Final = re.compile(
     r"__main__|commands|scripts?|\w*migrations|(\w+_)?tests?(_\w+)?|testing|factories"
