@@ -9,10 +9,12 @@ from types import ModuleType, SimpleNamespace
 
 import pytest
 import time_machine
-from django.contrib.auth.models import User
+from django.contrib.auth.models import AnonymousUser, Group, User
 from django.core.management import call_command
+from django.db import connection
 from django.http import JsonResponse
 from django.test import Client
+from django.test.utils import CaptureQueriesContext
 from django.urls import path
 from django.utils import timezone
 
@@ -24,7 +26,7 @@ from ...support.rollouts import Supervisor
 PAGE = (
     (ROOT / "docs/flags/flag-recipes.md").read_text().replace("\\\n", "")
 )  # as a shell joins lines
-INTRODUCTION, ALL_ON, EXPORTED, OLD_VIEW, SALT, AB_TEST, WITH_ATTRIBUTES = PAGE.split("\n## ")
+INTRODUCTION, ALL_ON, EXPORTED, OLD_VIEW, SALT, AB_TEST, WHO, WITH_ATTRIBUTES = PAGE.split("\n## ")
 CONTEXT, DEVICE, HOURS, DEPENDENCY, SEGMENT, LINK = WITH_ATTRIBUTES.split("\n### ")
 FILE = re.compile(r"^```python\n# (\S+)\.py\n(.*?)^```", re.MULTILINE | re.DOTALL)
 
@@ -232,8 +234,24 @@ def test_flag_follows_the_rules_and_the_switch_of_another(follow, client):
     ada = Client()
     ada.force_login(User.objects.create(username="ada"))
     assert [has(ada, "ONE_CLICK"), has(client, "ONE_CLICK")] == [False, True]
+    in_task = sys.modules["shop.tasks"].has_one_click
+    users = [User(username="ada"), User(username="bob"), AnonymousUser(), None]
+    assert [in_task(user) for user in users] == [False, True, True, True]
     config.switch_off("PAYMENTS")
     assert not has(client, "ONE_CLICK")
+    assert not any(in_task(user) for user in users)
+
+
+def test_users_with_a_flag_are_found_with_two_queries(follow):
+    follow(WHO)
+    for name in ("ada", "bob", "cyd", "gone"):
+        User.objects.create(username=name, is_active=name != "gone")
+    User.objects.get(username="ada").groups.add(Group.objects.create(name="Testers"))
+    config.LIVE_CHAT = Conditional(False, {"group is Testers": True, "user is cyd, gone": True})
+    with CaptureQueriesContext(connection) as queries:
+        found = {user.username for user in sys.modules["shop.reports"].users_with("LIVE_CHAT")}
+    assert found == {"ada", "cyd"}
+    assert len([query for query in queries if "auth_" in query["sql"]]) == 2
 
 
 def test_only_a_signed_and_recent_link_gives_the_flag(follow, client, capsys):
