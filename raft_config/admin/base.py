@@ -34,6 +34,7 @@ from ..forms.media import media_html
 from ..health import log_quietly
 from ..live.tracebacks import hides_secrets
 from ..models import Change, Node, ScheduledChange, StoredValue
+from ..schema import declared
 from ..schema.masking import revealing_unknown
 from ..writing.admitting import gate
 from ..writing.sending.delivery import Write, catch_up_to_plan, recording_writes
@@ -45,6 +46,7 @@ from .index import CLUSTER_PAGE_NAME, ReadOnlyAdmin, Request
 from .large_forms import limits_for_script, read_form
 from .problems import PageError, PageProblem, with_lost_files_advice
 from .unanswered_saves import UNANSWERED, cluster_problem, has_unanswered_save, show_notices
+from .user_search import searchable_user_admin
 
 logger = logging.getLogger("raft_config")
 
@@ -251,12 +253,18 @@ class PageAdmin:
             "breadcrumbs_are_a_list": django.VERSION >= (6, 1),  # as in the admin's own pages
             "widget_media": media_html(form, self.model_admin),
             "form_limits": limits_for_script(),
+            # Functions, so that only the templates that need these pay for them.
+            "can_search_users": partial(self._can_search_users, request),
+            "has_named_lists": lambda: any(setting.segment for setting in declared().values()),
             "is_single_site": is_single_site(),
             "time_zone": timezone.get_current_timezone_name(),
             "and_list": f"&{urlencode({'list': query})}" if query else "",
         }
         path = f"raft_config/admin/{template}.html"
         return PageResponse(request, path, {**layout, **context}, status=status)
+
+    def _can_search_users(self, request: HttpRequest) -> bool:
+        return bool(self.entry(StoredValue) and searchable_user_admin(self.admin_site, request))
 
     def list_url(self, request: HttpRequest, name: str = "") -> str:
         """The URL of the settings list, with the user's filters and this setting's anchor."""

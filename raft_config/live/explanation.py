@@ -7,14 +7,14 @@ import math
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from django.utils.translation import gettext as _
 
 from .. import permissions
 from ..exceptions import InvalidCommandError, noop
 from ..schema import MASK, Conditional, Setting, declared, display, own
-from ..schema.conditions.conditional import ALL, NODE, Clause, Condition, parse_condition
+from ..schema.conditions.conditional import ALL, FLAGS, NODE, Clause, Condition, parse_condition
 from ..schema.conditions.phrases import phrase
 from ..schema.conditions.segments import BoundClause
 from ..schema.resolution import declared_salt
@@ -27,6 +27,9 @@ from .segment_uses import is_visible, no_such_list
 from .visitors import Visitor, current_visitor, for_everybody, is_node_built_in
 
 logger = logging.getLogger("raft_config")
+
+SINGLE_VALUED: Final = ("language", "site", NODE, *FLAGS)
+"""A visitor has only one value of these attributes, but may have several of any other."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,6 +72,7 @@ class _ConditionCheck(NamedTuple):
     reason: str
     is_unreadable: bool = False
     """Whether the rule is skipped, although it may be meant for this visitor."""
+    failed_clause: Clause | None = None
 
 
 def explain_read(name: str) -> Explanation:
@@ -213,6 +217,11 @@ def _checks(conditional: Conditional, visitor: Visitor, salt: str) -> Iterator[_
             return
 
 
+def failed_clause(condition: Condition, visitor: Visitor) -> Clause | None:
+    """The first comparison that certainly fails, as far as the visitor's `reader` may know."""
+    return _check_comparisons(condition, visitor).failed_clause
+
+
 def _check_comparisons(condition: Condition, visitor: Visitor) -> _ConditionCheck:
     unknown = set()
     has_hidden_list = False
@@ -227,15 +236,14 @@ def _check_comparisons(condition: Condition, visitor: Visitor) -> _ConditionChec
         elif _is_unknown(clause.attribute, visitor):
             unknown.add(clause.attribute)
         elif not holds:
-            facts = {"condition": clause.phrase, "who": _visitor_name(visitor)}
-            return _ConditionCheck(
-                holds=False, reason=_("“%(condition)s” does not hold for %(who)s") % facts
-            )
+            facts = {"condition": clause.phrase, "who": visitor_name(visitor)}
+            reason = _("“%(condition)s” does not hold for %(who)s") % facts
+            return _ConditionCheck(holds=False, reason=reason, failed_clause=clause)
     if has_hidden_list:
         return _ConditionCheck(None, _("it depends on a list that you may not view"))
     if unknown:
         return _unavailable(unknown)
-    return _ConditionCheck(holds=True, reason=_("it holds for %s") % _visitor_name(visitor))
+    return _ConditionCheck(holds=True, reason=_("it holds for %s") % visitor_name(visitor))
 
 
 def _check_share(
@@ -246,7 +254,7 @@ def _check_share(
     Earlier shares cover the positions up to `start`, and may cover `perhaps` percent more.
     """
     basis = condition.share_of
-    who = _visitor_name(visitor)
+    who = visitor_name(visitor)
     end = start + (condition.share or 0)
     position = condition.visitor_position(visitor, salt)
     if basis and _is_unknown(basis, visitor):
@@ -286,7 +294,7 @@ def _unavailable(attributes: Iterable[str]) -> _ConditionCheck:
     return _ConditionCheck(None, _("add %s to find out") % missing)
 
 
-def _visitor_name(visitor: Visitor) -> str:
+def visitor_name(visitor: Visitor) -> str:
     return str(visitor.attribute("user") or _("this visitor"))
 
 
@@ -297,7 +305,7 @@ def _describe_uncertainty(
     cases = []
     for _text, condition, value in rules:
         clause, *others = condition.clauses
-        facts = {"value": display(setting, value), "who": _visitor_name(visitor)}
+        facts = {"value": display(setting, value), "who": visitor_name(visitor)}
         if not others and (clause.attribute, clause.operator) == ("group", "is"):
             text = _("%(value)s if %(who)s is in %(group)s")
             facts["group"] = clause.listed
@@ -336,6 +344,18 @@ def find_user(username: str, reader: Any = None) -> Any:
         return None
 
 
+def typed_attributes(known: Iterable[str]) -> dict[str, list[str]]:
+    """The values of each attribute in strings like "country=CH". Raises InvalidCommandError."""
+    attributes: dict[str, list[str]] = {}
+    for text in known:
+        name, sign, value = text.partition("=")
+        name = name.lower()
+        if not sign or not name.isidentifier() or name in ("self", "request", "user"):
+            raise InvalidCommandError(noop("Write each attribute as ATTRIBUTE=VALUE."))
+        attributes.setdefault(name, []).append(value)
+    return attributes
+
+
 def described_visitor(
     username: str | None,
     known: Iterable[str],
@@ -346,13 +366,13 @@ def described_visitor(
 
     Raises InvalidCommandError for an unknown user or a malformed attribute.
     """
-    pairs = [text.partition("=") for text in known]
-    for attribute, sign, _value in pairs:
-        if not sign or not attribute.isidentifier() or attribute in ("self", "request", "user"):
-            raise InvalidCommandError(noop("Write each attribute as ATTRIBUTE=VALUE."))
+    attributes: dict[str, Any] = {}
+    for name, values in typed_attributes(known).items():
+        has_several = len(set(values)) > 1 and name not in SINGLE_VALUED
+        attributes[name] = values if has_several else values[-1]
     user = find_user(username, reader) if username else None
     if username and user is None:
         raise InvalidCommandError(noop("There is no user %(name)s."), name=username)
-    visitor = visitor_class(None, user=user, **{name: value for name, _sign, value in pairs})
+    visitor = visitor_class(None, user=user, **attributes)
     visitor.reader = reader
     return visitor

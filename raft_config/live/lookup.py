@@ -6,7 +6,7 @@ This builds on `explain`, but does not guess what only the visitor's own request
 from __future__ import annotations
 
 import logging
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from functools import cached_property
 from typing import Any
@@ -14,7 +14,8 @@ from typing import Any
 from django.utils.translation import gettext as _
 
 from ..schema import Conditional
-from .explanation import Explanation, explain, with_visible_lists
+from ..schema.conditions import Condition
+from .explanation import Explanation, Verdict, explain, with_visible_lists
 from .visitors import Visitor
 
 logger = logging.getLogger("raft_config")
@@ -70,15 +71,25 @@ def look_up(name: str, visitor: Visitor) -> Explanation:
     return explanation
 
 
+def rules_before_decision(
+    explanation: Explanation, visitor: Visitor
+) -> Iterator[tuple[Condition, Verdict]]:
+    """The rules that were checked, and did not certainly hold. Call this right after `look_up`."""
+    if visitor.has_failed:
+        return
+    cases = [(verdict.condition, verdict) for verdict in explanation.verdicts]
+    for _text, condition, verdict in with_visible_lists(Conditional(None, cases), visitor).rules:
+        if verdict.decides:
+            return
+        yield condition, verdict
+
+
 def missing_attributes(explanation: Explanation, visitor: Visitor) -> list[str]:
     """The unknown attributes of the rules that may decide. Call this right after `look_up`."""
-    if explanation.is_certain or visitor.has_failed:
+    if explanation.is_certain:
         return []
     missing: set[str] = set()
-    cases = [(verdict.condition, verdict.decides) for verdict in explanation.verdicts]
-    for _text, condition, decides in with_visible_lists(Conditional(None, cases), visitor).rules:
-        if decides:
-            break
+    for condition, _verdict in rules_before_decision(explanation, visitor):
         unknown = condition.attributes & visitor.unavailable
         others = (clause for clause in condition.comparisons if clause.attribute not in unknown)
         if unknown and all(clause.holds(visitor) for clause in others):

@@ -43,20 +43,20 @@ def uses_in(texts: Iterable[tuple[str, str | None]]) -> list[SegmentUse]:
 
 
 def uses_of(state: SettingState) -> Iterator[SegmentUse]:
-    for condition in _conditions_of(state):
+    for condition in conditions_of(state):
         for clause in condition.comparisons:
             if clause.segment:
                 yield SegmentUse(state.name, clause.attribute, clause.segment)
 
 
-def _conditions_of(state: SettingState) -> Iterator[Condition]:
+def conditions_of(state: SettingState) -> Iterator[Condition]:
     """Those of the rules, even if switched off, and those that a roll-out may put into force."""
     for text, _value in state.cases:
         yield parse_condition(text)
     if state.rollout:
         for step in state.rollout.steps:
             yield parse_condition(step.condition)
-        yield from _conditions_of(state_in(state.name, state.rollout.before))
+        yield from conditions_of(state_in(state.name, state.rollout.before))
 
 
 def dependents(segment: str, uses: Iterable[SegmentUse], reader: Any = None) -> list[str]:
@@ -79,7 +79,7 @@ def refusals(name: str, value: Conditional) -> list[str]:
     setting = setting_of(name)
     if setting is None or not (setting.segment or value.segments):
         return []
-    stored = set(_conditions_of(setting_state_of(name, latest().stored)))
+    stored = set(conditions_of(setting_state_of(name, latest().stored)))
     added = [condition for _text, condition, _value in value.rules if condition not in stored]
     if added and setting.segment:
         return [same_for_everybody(name)]

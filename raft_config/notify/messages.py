@@ -305,13 +305,20 @@ def _with_consequences(message: Message) -> Message:
         message.request.number, wording=Wording(_local_time, label_of, quotes_flags=True)
     )
     names = {"", *message.changes}
-    # A doubtful condition can reveal which users exist, so only the request's page shows it.
     shown = [
         consequence
         for consequence in consequences
-        if consequence.name in names and consequence.kind is not ConsequenceKind.DOUBTFUL_CONDITION
+        if consequence.name in names and not _may_reveal_users(consequence)
     ]
     return replace(message, consequences=shown)
+
+
+def _may_reveal_users(consequence: Consequence) -> bool:
+    """Whether it can tell which users exist. Only the request's page shows such a warning."""
+    if consequence.kind is ConsequenceKind.DOUBTFUL_ITEM:
+        setting = setting_of(consequence.name)
+        return setting is not None and setting.segment
+    return consequence.kind is ConsequenceKind.DOUBTFUL_CONDITION
 
 
 def waiting_messages(target: Target, after: int) -> Iterator[Message]:

@@ -86,6 +86,13 @@ class Row:
         return not (form.is_bound and self.details.name in form.typed_names)
 
     @property
+    def lists_users(self) -> bool:
+        """Whether it is a named list that a rule compares with the user, with a name per line."""
+        if self.value is None or "data-raft-lines" not in self.value.field.widget.attrs:
+            return False
+        return any(use.attribute == "user" for use in self.details.uses)
+
+    @property
     def has_editor(self) -> bool:
         return self.value is not None and is_editor(self.value.field.widget)
 

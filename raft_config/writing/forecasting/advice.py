@@ -46,13 +46,15 @@ from ...schema.conditions.operators import (
     operators_of,
 )
 from ...schema.text import parse_decimal
+from .accounts import all_groups, existing_names, intended_name
 from .type_warnings import type_warnings
 
 MAX_WARNINGS: Final = 20
 MAX_QUOTED_OPERANDS: Final = 50
 """Of a longer list, a warning quotes only the part that it is about."""
 MAX_QUOTED_CHARACTERS: Final = 1000
-_USERS_PER_QUERY: Final = 500
+MAX_GUESSES: Final = 3
+"""For how many unknown users or groups a typo is looked for. Each takes a few queries."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,9 +65,19 @@ class VisitorAttribute:
     label: str
     operators: tuple[str, ...]
     choices: Mapping[str, str] = field(default_factory=dict)
-    """The values that it can have, with their labels; empty if they are not known."""
+    """The values that it can have, with their labels; empty if they are unknown, or too many."""
     can_share: bool = False
     """Whether a share of it, such as "10 % of" the attribute, makes sense."""
+
+
+@dataclass(frozen=True, slots=True)
+class _KnownValues:
+    """The values of one attribute that the operands are checked against."""
+
+    choices: Mapping[str, str]
+    corrections: Mapping[str, str] | None = None
+    """What unknown names may have meant. It is set if `choices` has only the names in the rules,
+    because the closest of those would be somebody else."""
 
 
 def attributes() -> list[VisitorAttribute]:
@@ -93,8 +105,8 @@ def _choices(name: str) -> dict[str, str]:
     names: Any = ()
     if name == "language":
         return {code: _(str(label)) for code, label in site_languages().items()}
-    if name == "group" and apps.is_installed("django.contrib.auth"):
-        names = apps.get_model("auth", "Group").objects.values_list("name", flat=True)
+    if name == "group":
+        names = all_groups() or ()
     elif name == "site" and apps.is_installed("django.contrib.sites"):
         names = apps.get_model("sites", "Site").objects.values_list("domain", flat=True)
     elif name == NODE and is_node_built_in():
@@ -123,7 +135,21 @@ def warnings_about(value: Any, reader: Any = None) -> list[str]:
     about_operands = (
         text for clause in clauses for text in _operand_warnings(clause, known, segments)
     )
-    return list(islice(chain(about_operands, about_types), MAX_WARNINGS))
+    warnings = list(islice(chain(about_operands, about_types), MAX_WARNINGS))
+    if _names_in(clauses, "user"):
+        warnings += unchecked_warnings("user", reader)
+    return warnings
+
+
+def unchecked_warnings(attribute: str, reader: Any) -> list[str]:
+    """A warning if the values of this attribute are not looked up for `reader`."""
+    if attribute != "user" or user_model() is None or _sees_users(reader):
+        return []
+    return [_("The usernames were not checked, because you may not view users.")]
+
+
+def _sees_users(reader: Any) -> bool:
+    return reader is None or permissions.sees_users(reader)
 
 
 def warnings_about_items(attribute: str, items: Sequence[str], reader: Any = None) -> list[str]:
@@ -132,11 +158,11 @@ def warnings_about_items(attribute: str, items: Sequence[str], reader: Any = Non
         known = _known_values([Clause(attribute, "is one of", tuple(items))], reader)
     except DatabaseError:  # the write itself reports it
         return []
-    if not _has_known_values(attribute, known):
-        return []
-    choices = known[attribute]
-    unknown = (item for item in items if not _is_among(attribute, item, choices))
-    return [_unknown_warning(attribute, item, choices) for item in islice(unknown, MAX_WARNINGS)]
+    if attribute not in known:
+        return unchecked_warnings(attribute, reader) if items else []
+    values = known[attribute]
+    unknown = (item for item in items if not _is_among(attribute, item, values.choices))
+    return [_unknown_warning(attribute, item, values) for item in islice(unknown, MAX_WARNINGS)]
 
 
 def visible_segments(reader: Any) -> list[str]:
@@ -145,18 +171,47 @@ def visible_segments(reader: Any) -> list[str]:
     return [name for name in segments if is_visible(name, reader)]
 
 
-def _known_values(clauses: Collection[Clause], reader: Any) -> dict[str, dict[str, str]]:
-    """Map the attributes in `clauses` to their known values. Only named users are looked up."""
+def _known_values(clauses: Collection[Clause], reader: Any) -> dict[str, _KnownValues]:
+    """Map the attributes in `clauses` to their values, if those can be known."""
     tested = {clause.attribute for clause in clauses}
-    known = {name: _choices(name) for name in tested - {"user"}}
-    usernames: list[str] = []
-    for clause in clauses:
-        if clause.attribute == "user" and not clause.segment:
-            usernames += clause.operands
-    if usernames and user_model() and (reader is None or permissions.sees_users(reader)):
-        spellings = (form for name in usernames for form in (name, name.lower(), name.title()))
-        known["user"] = users_among(spellings)
+    known = {}
+    for attribute in tested - EXACT:
+        if choices := _choices(attribute):
+            known[attribute] = _KnownValues(choices)
+    if "group" in tested:
+        groups = all_groups()
+        if groups is None:
+            known["group"] = _look_up("group", _names_in(clauses, "group"))
+        else:
+            known["group"] = _KnownValues({name: name for name in sorted(groups)})
+    if "user" in tested and user_model() and _sees_users(reader):
+        known["user"] = _look_up("user", _names_in(clauses, "user"))
     return known
+
+
+def _names_in(clauses: Iterable[Clause], attribute: str) -> list[str]:
+    names: list[str] = []
+    for clause in clauses:
+        if clause.attribute == attribute and clause.operator in EQUALITIES:
+            names += clause.operands
+    return names
+
+
+def _look_up(attribute: str, names: Sequence[str]) -> _KnownValues:
+    """Find out which of these users or groups exist, and what the others may have meant."""
+    spellings = (form for name in names for form in (name, name.lower(), name.title()))
+    existing = existing_names(attribute, spellings)
+    ignoring_case = {name.casefold(): name for name in sorted(existing)}
+    corrections = {}
+    mistyped = []
+    for name in dict.fromkeys(names):
+        if name.casefold() in ignoring_case:
+            corrections[name] = ignoring_case[name.casefold()]
+        else:
+            mistyped.append(name)
+    for name in mistyped[-MAX_GUESSES:]:  # new names are usually at the end
+        corrections[name] = intended_name(attribute, name)
+    return _KnownValues({name: name for name in existing}, corrections)
 
 
 def warnings_about_steps(steps: Iterable[tuple[str, str]], reader: Any = None) -> list[str]:
@@ -164,29 +219,11 @@ def warnings_about_steps(steps: Iterable[tuple[str, str]], reader: Any = None) -
     return warnings_about(Conditional(None, list(steps)), reader)
 
 
-def users_among(names: Iterable[str]) -> dict[str, str]:
-    """The names in `names` that belong to an existing user, each mapped to itself."""
-    model = user_model()
-    username_field = model.USERNAME_FIELD
-    wanted = sorted(set(names))
-    usernames = model._default_manager.values_list(username_field, flat=True)  # noqa: SLF001
-    existing: list[Any] = []
-    for start in range(0, len(wanted), _USERS_PER_QUERY):
-        batch = wanted[start : start + _USERS_PER_QUERY]
-        with suppress(ValidationError, ValueError):  # the username field is not a text field
-            existing += usernames.filter(**{f"{username_field}__in": batch})
-    return {str(username): str(username) for username in existing}
-
-
-def _has_known_values(attribute: str, known: Mapping[str, Mapping[str, str]]) -> bool:
-    return bool(known.get(attribute)) or (attribute in EXACT and attribute in known)
-
-
 def _operand_warnings(
-    clause: Clause, known: Mapping[str, Mapping[str, str]], segments: Sequence[str]
+    clause: Clause, known: Mapping[str, _KnownValues], segments: Sequence[str]
 ) -> Iterator[str]:
-    choices = known.get(clause.attribute, {})
-    is_listed = _has_known_values(clause.attribute, known)
+    values = known.get(clause.attribute)
+    choices = values.choices if values else {}
     for position, operand in enumerate(clause.operands):
         if clause.operator in ORDERS:
             try:
@@ -202,13 +239,16 @@ def _operand_warnings(
         if meant or is_pattern(operand):
             yield _literal_text_warning(excerpt, operand, meant, is_excerpt=excerpt != clause)
             return
-        if is_listed and clause.operator in EQUALITIES:
-            yield _unknown_warning(clause.attribute, operand, choices)
+        if values and clause.operator in EQUALITIES:
+            yield _unknown_warning(clause.attribute, operand, values)
 
 
-def _unknown_warning(attribute: str, operand: str, choices: Mapping[str, str]) -> str:
+def _unknown_warning(attribute: str, operand: str, values: _KnownValues) -> str:
     text = _("“%(text)s” is not a known %(attribute)s on this node.")
-    closest = _closest_choice(attribute, operand, choices)
+    if values.corrections is None:
+        closest = _closest_choice(attribute, operand, values.choices)
+    else:
+        closest = values.corrections.get(operand, "")
     return text % {"text": operand, "attribute": attribute} + _hint(closest)
 
 

@@ -16,15 +16,19 @@ from django.utils.translation import gettext as _
 
 from ... import permissions
 from ...exceptions import ConfigurationError, SchemaError
+from ...history.states import current_states
 from ...live.attribute_checks import attribute_names
 from ...live.attributes import ATTRIBUTES
 from ...live.cache import latest
-from ...live.segment_uses import SegmentUse
+from ...live.segment_uses import SegmentUse, conditions_of, uses_of
 from ...live.segments import find_list
+from ...live.setting_state import SettingState, state_in
 from ...schema import Conditional, shorten
+from ...schema.conditions import Condition
 from ...schema.conditions.conditional import EXACT, SHARE, WAFFLE_COOKIE
 from ...schema.conditions.operators import EQUALITIES
-from .advice import users_among
+from ...schema.conditions.segments import NamedList
+from .accounts import existing_names
 
 MAX_NAMED: Final = 5
 MAX_LENGTH: Final = 60
@@ -72,6 +76,32 @@ def names_in_lists(uses: Iterable[SegmentUse]) -> dict[str, dict[str, list[str]]
     return names
 
 
+def names_by_setting(kind: str) -> dict[str, set[str]]:
+    """The users or the groups that each setting names, in its rules or as a named list.
+
+    Values count even if they are switched off, scheduled, or waiting for approval.
+    """
+    states = list(_present_and_future_states())
+    lists = {use.segment for state in states for use in uses_of(state) if use.attribute == kind}
+    named: dict[str, set[str]] = {}
+    for state in states:
+        names = named.setdefault(state.name, set())
+        for condition in conditions_of(state):
+            names.update(name for attribute, name in _accounts_in(condition) if attribute == kind)
+        if state.name in lists and isinstance(state.in_force, list):
+            names.update(NamedList(state.in_force).texts)
+    return {setting: names for setting, names in named.items() if names}
+
+
+def _present_and_future_states() -> Iterator[SettingState]:
+    for name, state in current_states().items():
+        yield state
+        yield from state.later_values
+        for request in state.requests:
+            if name in request.texts:
+                yield state_in(name, request.texts[name])
+
+
 def _names_by_kind(value: Conditional) -> dict[str, list[str]]:
     """The distinct names that the rules use, in the order of their first use."""
     by_kind: dict[str, list[str]] = {}
@@ -83,11 +113,15 @@ def _names_by_kind(value: Conditional) -> dict[str, list[str]]:
 def _names_in(value: Conditional) -> Iterator[tuple[str, str]]:
     with suppress(SchemaError):  # the value was written by a later release
         for _text, condition, _value in value.rules:
-            for clause in condition.comparisons:
-                if clause.attribute in EXACT and clause.operator in EQUALITIES:
-                    yield from ((clause.attribute, name) for name in clause.operands)
+            yield from _accounts_in(condition)
         own = value.attributes.difference(ATTRIBUTES, (SHARE, WAFFLE_COOKIE))
         yield from ((_OWN, name) for name in sorted(own))
+
+
+def _accounts_in(condition: Condition) -> Iterator[tuple[str, str]]:
+    for clause in condition.comparisons:
+        if clause.attribute in EXACT and clause.operator in EQUALITIES:
+            yield from ((clause.attribute, name) for name in clause.operands)
 
 
 def _existing(kind: str, names: set[str]) -> Iterable[str]:
@@ -96,10 +130,7 @@ def _existing(kind: str, names: set[str]) -> Iterable[str]:
         return names
     if kind == _OWN:
         return attribute_names() or names
-    if kind == "user":
-        return users_among(names)
-    groups: Iterable[str] = apps.get_model("auth", "Group").objects.values_list("name", flat=True)
-    return groups
+    return existing_names(kind, names)
 
 
 def _sentence(kind: str, names: list[str], *, is_list: bool) -> str:
@@ -111,7 +142,12 @@ def _sentence(kind: str, names: list[str], *, is_list: bool) -> str:
     if is_list:
         texts["group"] = _("It lists groups that do not exist on this site: %s.")
         texts["user"] = _("It lists users who do not exist on this site: %s.")
+    return texts[kind] % quoted_names(names)
+
+
+def quoted_names(names: list[str]) -> str:
+    """The first few names, for a sentence."""
     quoted = [_("“%s”") % shorten(name, MAX_LENGTH) for name in names[:MAX_NAMED]]
     if len(names) > MAX_NAMED:
         quoted.append("…")
-    return texts[kind] % ", ".join(quoted)
+    return ", ".join(quoted)

@@ -14,7 +14,7 @@ from ...live.segments import find_list
 from ...live.setting_state import SettingState
 from ...schema.conditions.localized import joined
 from ...schema.conditions.segments import NamedList
-from .advice import warnings_about_items
+from .advice import unchecked_warnings, warnings_about_items
 from .consequences import Consequence, ConsequenceKind
 from .trial import Present
 
@@ -63,6 +63,8 @@ def new_use_warnings(
             continue
         if not named_list.texts:
             yield _("The list %s is empty so far.") % use.segment
+        elif unchecked := unchecked_warnings(use.attribute, reader):
+            yield from unchecked
         elif warnings_about_items(use.attribute, named_list.texts, reader):
             text = _("Not every item of %(list)s is a known %(attribute)s on this node.")
             yield text % {"list": use.segment, "attribute": use.attribute}

@@ -62,7 +62,8 @@ def test_page_has_each_setting_with_rules_a_rollout_or_a_switch_off(editor):
     index = config.meta.index
     assert (
         "Reason OPEN off Switched off for everybody LIMIT 0 Condition “group is Testers” "
-        "LOOSE 1 No condition holds Each setting"
+        "staff: it does not hold for gerd "
+        "LOOSE 1 No condition holds staff: it does not hold for gerd Each setting"
     ) in text_of(ask(editor))
     assert config.meta.index == index
 
@@ -255,7 +256,8 @@ def test_long_list_does_not_bury_the_reason(editor, user):
     short = "user is customer0, customer1, customer2, … (41 in all)"
     reason = f"condition “{short}”" if user == "gerd" else "no condition holds"
     answer = editor.send(LIMIT, 200, user=user, _edit="try").context["answer"]
-    assert answer.reason == rows(editor, user)["LIMIT"].reason == reason
+    assert answer.reason == reason
+    assert rows(editor, user)["LIMIT"].reason == reason.replace(short, "one of 41 named users")
     assert answer.verdicts[1][0] == short
     assert "customer39" not in repr(answer)
 
@@ -281,3 +283,75 @@ def test_comma_separates_only_before_the_next_attribute(typed, pairs):
     form = VisitorForm({"known": typed})
     assert form.is_valid()
     assert form.cleaned_data["known"] == pairs
+
+
+def test_each_failed_rule_is_shown_with_the_value_that_it_tests(editor, update_raft_config):
+    facts = {"plan": "free", "company": "", "token": "t0ken", "salary": "98765"}
+    update_raft_config(USER_CONTEXT=lambda _user: facts)
+    reasons = {
+        "plan is pro": "the plan is free",
+        "group is Testers and plan is team": "the plan is free",
+        "company is Deli": "gerd has no company",
+        "group is Panel": "gerd is in Testers",
+        "user is a, b, c": "the user is gerd",
+        "language is fr": "the language is de-ch",
+        "token has no value": "it does not hold for gerd",
+        "plan is free and staff": "“staff” does not hold for gerd",
+        "stop is Bern": "add stop=… to find out",
+    }
+    config.LIMIT = Conditional(10, dict.fromkeys([*reasons, "plan is free", "superuser"], 1))
+    config.LOOSE = Conditional(1, {"user is a, b, c, d": 2, "user is not one of e, f, g, gerd": 3})
+    page = ask(editor, known="language=de-ch")
+    limit, loose = page.context["answer"]["rows"]
+    assert limit.why_not == list(reasons.items())
+    assert loose.why_not == [
+        ("one of 4 named users", "gerd is not listed"),
+        ("not one of 4 named users", "gerd is listed"),
+    ]
+    assert "plan is pro: the plan is free" in text_of(page)
+    assert "98765" not in page.text
+    assert "t0ken" not in page.text
+
+
+def test_reason_for_a_group_says_only_what_the_reader_may_know(editor, staff):
+    def reason(reader, user, known=""):
+        return dict(rows(reader, user, known)["LIMIT"].why_not)["group is Panel"]
+
+    config.LIMIT = Conditional(10, {"group is Panel": 1})
+    assert reason(editor, "admin") == "admin is in no group"
+    assert reason(editor, "") == "not logged in"
+    assert reason(editor, "", "group=A, Group=B") == "this visitor is in A, B"
+    assert reason(staff("view_group_orders"), "gerd") == "add group=… to find out"
+
+
+def test_on_and_off_look_different(editor):
+    config.OPEN = Conditional(False, {"group is Testers": True, "language is de": True})
+    assert 'raft-state raft-some">on<' in ask(editor).text
+    assert 'raft-state raft-plain">off<' in ask(editor, "admin", "language=fr").text
+    assert "raft-state" not in ask(editor, "admin").text
+
+
+def test_mail_address_stands_for_the_only_account_that_has_it(editor, staff):
+    address = "g@example.org"
+    User.objects.filter(username="gerd").update(email="G@example.org")
+    config.LIMIT = Conditional(10, {"user is gerd": 50})
+    page = text_of(ask(editor, address))
+    assert "This is the account “gerd”." in page
+    assert "LIMIT 50" in page
+    assert rows(staff("view_group_orders"), address)["LIMIT"].value == "10"
+    assert "There is no user z@example.org." in text_of(ask(editor, "z@example.org"))
+
+    User.objects.create(username="twin", email=address)
+    assert "Several accounts have the address" in text_of(ask(editor, address))
+    User.objects.create(username=address)
+    page = text_of(ask(editor, address))
+    assert "LIMIT 10" in page
+    assert "This is the account" not in page
+
+
+def test_attribute_that_is_typed_twice_keeps_both_values_or_is_refused(editor):
+    config.LIMIT = Conditional(10, {"stop is Bern and language is de": 50})
+    known = "stop=Bern, stop=Chur, language=de, language=de"
+    assert rows(editor, known=known)["LIMIT"].value == "50"
+    page = text_of(ask(editor, known="language=de, language=fr"))
+    assert "Give only one value for language." in page

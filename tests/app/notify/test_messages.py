@@ -265,6 +265,17 @@ def test_request_for_a_rollout_has_its_steps_and_its_value(hook, ask):
     assert steps["text"] in opened["text"].splitlines()
 
 
+def test_request_does_not_reveal_which_users_exist(hook, ask, configure, django_user_model):
+    beta = Setting([], type=list[str], segment=True, approval=True)
+    configure(hook.target, declared={"BETA": beta, "CHAT": Setting(default=False, approval=True)})
+    django_user_model.objects.create(username="carla")
+    rules = Conditional(False, {"user listed in BETA": True, "user is karla": True})
+    ask(config.update, {"BETA": ["carlo"], "CHAT": rules})
+    send()
+    assert "carlo" in json.dumps(hook.taken)
+    assert "carla" not in json.dumps(hook.taken)
+
+
 def test_secret_is_masked_whether_it_is_set_scheduled_reset_or_no_longer_declared(hook, configure):
     config.set("KEY", "sk_live")
     config.set("KEY", "sk_next", apply_at=NOON)

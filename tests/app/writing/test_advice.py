@@ -2,6 +2,7 @@
 
 import datetime as dt
 import random
+import re
 from uuid import UUID
 
 import pytest
@@ -17,6 +18,7 @@ from raft_config.models import StoredValue
 from raft_config.schema.conditions import Clause, parse_condition
 from raft_config.schema.conditions.localized import COMPARISONS
 from raft_config.state_machine import Command, version_needed
+from raft_config.writing.forecasting import accounts
 from raft_config.writing.forecasting.advice import attributes, warnings_about
 from raft_config.writing.forecasting.missing_names import missing_names
 from tests.app.cli.conftest import run
@@ -199,7 +201,10 @@ def test_command_line_and_python_warn_too(caplog):
 
 
 def test_only_those_who_see_users_learn_that_one_is_missing(ada):
-    assert warnings_about(flag("user is bob"), ada) == []
+    unchecked = ["The usernames were not checked, because you may not view users."]
+    for name in ("bob", "ada", "adda"):
+        assert warnings_about(flag(f"user is {name}"), ada) == unchecked
+    assert warnings_about(flag("user ends with .ch", "group is Beta testers"), ada) == []
     ada.user_permissions.add(Permission.objects.get(codename="view_user"))
     found = warnings_about(flag("user is bob"), User.objects.get())
     assert found == ["“bob” is not a known user on this node."]
@@ -224,7 +229,45 @@ def test_each_comparison_of_the_list_can_be_written_and_read():
         assert parse_condition(str(clause)).clauses == (clause,)
 
 
+def suggestions(condition):
+    return re.findall("Did you mean “(.*?)”", " ".join(warnings_about(flag(condition))))
+
+
+def test_only_an_account_that_is_one_typo_away_is_suggested():
+    names = ("sales@north.example", "help@south.example", "kim1", "kim2")
+    User.objects.bulk_create(User(username=name) for name in names)
+    for typed in ("hlp", "heelp", "hlep", "kelp", "HELP"):
+        assert suggestions(f"user is {names[0]}, {typed}@south.example") == [names[1]]
+    assert suggestions("user is a, b, c, help@south.exampl") == [names[1]]
+    assert suggestions(f"user is {names[0]}, sales@south.example") == []
+    assert suggestions("user is kim1, kim3") == []
+
+
+def test_many_unknown_names_take_few_queries(django_assert_max_num_queries):
+    names = [*(f"u{number}" for number in range(50)), "long" * 20]
+    with django_assert_max_num_queries(3):
+        assert len(warnings_about(flag(f"user is {', '.join(names)}"))) == 20
+
+
+def test_too_many_groups_are_not_offered_but_still_checked(monkeypatch):
+    def offered():
+        return next(list(each.choices) for each in attributes() if each.name == "group")
+
+    monkeypatch.setattr(accounts, "MAX_GROUPS", 2)
+    Group.objects.bulk_create([Group(name="Panel"), Group(name="Editors")])
+    assert offered() == ["Editors", "Panel"]
+    Group.objects.create(name="Testers")
+    assert offered() == []
+    assert warnings_about(flag("group is Panel, Testrs")) == [
+        "“Testrs” is not a known group on this node. Did you mean “Testers”?"
+    ]
+
+
 # -- verdicts
+
+
+def test_last_language_counts_if_a_program_gives_two():
+    assert described_visitor("", ["language=fr", "language=de"]).attribute("language") == ["de"]
 
 
 def test_each_unsaved_rule_gets_a_verdict(ada):
