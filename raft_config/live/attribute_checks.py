@@ -46,6 +46,14 @@ def _unknown_attribute_error(attribute: str, known: frozenset[str]) -> Validatio
         hint = _("Attributes of your own come from %s.") % name_of("CONTEXT")
     else:
         hint = did_you_mean(attribute, tuple(known))
+    config = get_config()
+    if (config.context or config.user_context) and not close_match(attribute, tuple(known)):
+        # The function may well return this attribute, but not for the visitor that we have tried.
+        advice = _(
+            "Your function must return each attribute for every visitor, even an anonymous one. "
+            "Use None where there is no value."
+        )
+        hint = f"{hint} {advice}"
     text = _("Visitors have no attribute %(name)s. %(hint)s")
     return ValidationError(text, "unknown", {"name": attribute, "hint": hint})
 
