@@ -147,7 +147,7 @@ class NoTestDatabaseError(InvalidCommandError):
         super().__init__(
             noop(
                 "This test must not use the real database %(alias)r. Use override_config, or a "
-                "TransactionTestCase that names this database in `databases`."
+                "TestCase that names this database in `databases`."
             ),
             alias=alias,
         )

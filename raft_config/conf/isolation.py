@@ -12,24 +12,36 @@
 - **A slow database is waited for,** so that a test passes on a slow machine too (`waits_longer`).
 - **A test without a database reads the defaults** (`is_query_forbidden_by_test`).
 - **`config.NAME = value` lasts until the end of the test** (`assignments_end_with_test`).
+- **A change joins the transaction of a `TestCase`,** and ends with it (`is_in_test_transaction`,
+  `after_test_rollback`). `process.held_values` shows it to readers.
 
 This package's own tests run real nodes, so they switch all this off: see `compat.notices_tests`.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Any, Final
 
 from django.db import connections
 
-from ..compat import FORBIDDEN_IN_TEST, is_starting_tests, is_under_test, settings_at_start
+from ..compat import (
+    FORBIDDEN_IN_TEST,
+    can_follow_test_transaction,
+    is_in_own_atomic_block,
+    is_starting_tests,
+    is_under_test,
+    settings_at_start,
+)
 from ..exceptions import NoTestDatabaseError
 
 REAL_NODE: Final = frozenset(
     {"PEERS", "JOIN", "LEARNER", "URL", "ENGINE", "ETCD", "VERSION_FILE", "NOTIFY"}
 )
 """The keys of RAFT_CONFIG through which a test could reach real nodes, files or services."""
+
+after_test_rollback: Final[list[Callable[[], None]]] = []
+"""Functions that make this process forget a test's changes. The next test reuses their indexes."""
 
 
 def is_isolated() -> bool:
@@ -88,3 +100,10 @@ def is_query_forbidden_by_test(error: Exception | None) -> bool:
 def assignments_end_with_test() -> bool:
     """Whether `live.assignments` decides what `config.NAME = value` does."""
     return is_under_test()
+
+
+def is_in_test_transaction(alias: str) -> bool:
+    """Whether this thread is in a transaction that `TestCase` will roll back, and in no other."""
+    if not (is_under_test() and connections[alias].in_atomic_block):
+        return False
+    return can_follow_test_transaction() and not is_in_own_atomic_block(alias)

@@ -19,7 +19,7 @@ from typing import Any
 
 from .._hooks import hook
 from ..conf import RaftConfig, get_config, notice_tests
-from ..conf.isolation import refuse_real_database
+from ..conf.isolation import after_test_rollback, refuse_real_database
 from ..core.configuration import FIRST_VERSION
 from ..core.effects import Accepted, Effect, Reply
 from ..core.events import Event, Receive
@@ -304,6 +304,7 @@ def unsupported_error(version: int, older: dict[str, int]) -> UnsupportedCommand
 
 _lock = threading.Lock()
 _nodes: dict[tuple[int, int], Node] = {}
+after_test_rollback.append(_nodes.clear)
 
 
 def get_node() -> Node:

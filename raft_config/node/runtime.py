@@ -23,6 +23,7 @@ from django.db import Error as DatabaseFailure
 from django.db import OperationalError
 
 from ..conf import RaftConfig
+from ..conf.isolation import is_in_test_transaction
 from ..conf.peers import generation_of
 from ..core.configuration import Configuration, Member, initial_configuration
 from ..core.effects import Compact, Effect, Notification, Restore, Send
@@ -30,6 +31,7 @@ from ..core.events import AllowLeadership, Event
 from ..core.messages import Envelope
 from ..core.state import Leader, NodeState, new_node
 from ..exceptions import CopiedDatabaseError, RolledBackError
+from ..process.held_values import hold_changes, prepare_rollback
 from ..process.queries import query_committed, query_in_thread
 from ..process.refresher import refresher_of
 from ..storage import DatabaseStorage
@@ -157,6 +159,10 @@ class BaseNode(ABC):
         file.follow(state.incarnation)
         return state
 
+    def joins_test(self) -> bool:
+        """Whether a test's rollback will undo what this thread stores. A cluster would keep it."""
+        return is_in_test_transaction(self.config.database) and not self.config.is_in_cluster
+
     def process(self, *events: Event) -> tuple[NodeState, list[Effect]]:
         """Step the events, save and commit them together, then send; return state and effects.
 
@@ -212,6 +218,9 @@ class BaseNode(ABC):
         faster. The clock is read while we hold it, so no event gets a time that is too early.
         """
         with self._transaction_lock:
+            joins_test = self.joins_test()
+            if joins_test:
+                prepare_rollback(self.config)
             begun = time.perf_counter()
             likely_durable = any(map(is_likely_durable, events))
             perform = partial(
@@ -234,6 +243,8 @@ class BaseNode(ABC):
             # Record the state before publishing it, so that the threads that wake up need no query.
             self.latest.note(after)
             if after.last_applied != before.last_applied:
+                if joins_test:
+                    hold_changes(self.config)
                 tokens = refresher_of(self.config).publish(after.last_applied, after.incarnation)
                 self.storage.recent.note_published(*tokens)
             return performed

@@ -18,7 +18,7 @@ from typing import TypeVar
 from ..conf import RaftConfig
 from .connections import own_connection, own_connections
 from .poller import WaitBudget
-from .refresher import refresher_of
+from .refresher import refresher_of, sees_held_values
 from .site_connection import NeedsPollerError, any_result, run_here
 from .threads import Call, start_thread, wait
 
@@ -37,6 +37,8 @@ def query_committed(
 
     Raises what the query raises, or TimeoutError.
     """
+    if sees_held_values(config.database):
+        return query()
     try:
         return run_here(config.database, query, is_current, may_use_server=True)
     except NeedsPollerError:

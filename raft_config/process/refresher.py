@@ -31,6 +31,7 @@ from typing import Final, TypeVar
 
 from django.apps import apps
 from django.core.exceptions import AppRegistryNotReady
+from django.db import connections
 
 from ..conf import RaftConfig
 from ..conf.isolation import is_query_forbidden_by_test, refuse_real_database, waits_longer
@@ -65,6 +66,9 @@ CLOSE_SECONDS = 0.5
 """How long a fork, or the end of the process, waits for the poller to close its connection."""
 
 Result = TypeVar("Result")
+
+held_values: Final[dict[str, Stored]] = {}
+"""By database, the values in a test's transaction. Nothing is polled while there are any."""
 
 
 class Refresher:
@@ -107,7 +111,7 @@ class Refresher:
         Raises AppRegistryNotReady or NoTestDatabaseError.
         """
         self._refresh(with_values=True)
-        return self._loader.stored
+        return held_values.get(self._alias, self._loader.stored)
 
     def poll_result(self, *, waits: bool = True) -> PollResult:
         """The result of a current poll, or else of the last successful one."""
@@ -138,10 +142,14 @@ class Refresher:
     @property
     def age_seconds(self) -> float:
         """The time since the database last confirmed the values; infinite if it never has."""
+        if self._alias in held_values:
+            return 0.0
         return time.monotonic() - self._loader.confirmed_at
 
     def query(self, query: Callable[[], Result]) -> Result:
         """Run a short query the way a read does. Raises its errors, or TimeoutError."""
+        if sees_held_values(self._alias):
+            return query()
         self.poll_result()
         if not isinstance(self.state, Silent):
             with suppress(NeedsPollerError):
@@ -212,6 +220,8 @@ class Refresher:
         if isinstance(self.state, Silent):
             self._note_retry(asked_at)
         if self._is_current(with_values=with_values) or is_polling.get():
+            return
+        if self._alias in held_values:
             return
         apps.check_models_ready()
         refuse_real_database(self._alias)
@@ -359,6 +369,11 @@ def refresher_of(config: RaftConfig) -> Refresher:
     notice_fork()
     file = version_file_of(config)
     return refreshers.get(file) or refreshers.setdefault(file, Refresher(config.database, file))
+
+
+def sees_held_values(alias: str) -> bool:
+    """Whether a test has made changes that only this thread's connection can query."""
+    return alias in held_values and connections[alias].in_atomic_block
 
 
 def _stop_pollers() -> None:

@@ -20,6 +20,7 @@ from typing import cast
 
 from django.db import OperationalError
 
+from ..conf.isolation import is_in_test_transaction
 from ..core import pipeline
 from ..core.configuration import Configuration
 from ..core.effects import Effect
@@ -186,15 +187,18 @@ class DatabaseStorage:
                     transaction, event, settings=settings, now=now, jitter=jitter
                 )
             transaction.end()
+        # If a test's saves were counted, its rollback would look like a restored backup.
+        is_committed = not is_in_test_transaction(self.alias)
         # Check the flush before any message that depends on this commit is sent.
-        if flush:
+        if flush and is_committed:
             self._flushes.ensure_flushed()
         state = transaction.state
         if state is not before:
             self.writes.note_stored(is_durable=state.durable_saves > before.durable_saves)
-        self._rollback_detector.record(
-            state.incarnation, state.durable_saves, is_alone=state.is_alone
-        )
+        if is_committed:
+            self._rollback_detector.record(
+                state.incarnation, state.durable_saves, is_alone=state.is_alone
+            )
         self.recent.follow(state.lineage)
         self.recent.note(transaction.machine, before.last_applied, state.last_applied)
         self._row.remember(transaction.row, state, transaction.log.tail)

@@ -18,7 +18,8 @@ from .planning.plan import ChangePlan
 from .planning.reverts import plan_restore
 from .planning.schedule_changes import Cancellation
 from .planning.undo import plan_undo
-from .sending.delivery import catch_up_to_plan, refuse_within_atomic
+from .sending.delivery import catch_up_to_plan
+from .sending.transactions import refuse_within_atomic
 
 logger = logging.getLogger("raft_config")
 

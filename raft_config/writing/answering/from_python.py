@@ -16,7 +16,7 @@ from ...state_machine import Answer, Origin
 from ..building.command_builder import Author
 from ..forecasting.consequences import ConsequenceKind, Effects, muted_warnings
 from ..forecasting.trial import is_node_muted
-from ..sending.delivery import refuse_within_atomic
+from ..sending.transactions import refuse_within_atomic
 from .outcomes import Writable, write
 from .replay import Replay
 

@@ -37,6 +37,7 @@ from ..building.command_builder import Author
 from ..forecasting.consequences import Consequence, Effects
 from ..forecasting.differences import Difference
 from ..sending import delivery
+from ..sending.transactions import refuse_within_atomic
 from .replay import Replay
 from .stored_change import StoredChange
 
@@ -267,7 +268,7 @@ def earlier_outcome(
     """
     if not request_id:
         return None
-    delivery.refuse_within_atomic(get_node())
+    refuse_within_atomic(get_node())
     if answer := delivery.earlier_answer(request_id):
         delivery.record_write(str(request_id))
         outcome = WriteOutcome(answer.index, is_retry=True)

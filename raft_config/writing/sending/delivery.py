@@ -17,10 +17,8 @@ from contextvars import ContextVar
 from functools import partial
 from typing import Any, NamedTuple
 
-from django.core.exceptions import SynchronousOnlyOperation
 from django.db import Error as DatabaseFailure
 from django.db import connections
-from django.db.backends.base.base import BaseDatabaseWrapper
 
 from ..._hooks import hook
 from ...conf import ETCD, get_config
@@ -56,6 +54,7 @@ from ..building.command_builder import id_after_conflict, known_setting
 from .encryption_keys import require_known_keys
 from .large_changes import split_into_parts, submit_in_parts
 from .leader_client import MIN_ATTEMPT_SECONDS, read_index_at_leader, store_at_leader
+from .transactions import refuse_hidden_change, refuse_overridden, refuse_within_atomic
 
 logger = logging.getLogger("raft_config")
 
@@ -119,6 +118,8 @@ def send(command: AnyCommand, timeout_seconds: float | None = None) -> Answer:
     """Like `submit`, but skips the approval gate: for approved commands, and exempt ones."""
     node = get_node()
     refuse_within_atomic(node)
+    if node.joins_test():
+        refuse_hidden_change(command)
     if isinstance(command, Command):
         require_known_keys(node, command.values.values())
         if parts := split_into_parts(command, node.config.timing.max_command_bytes):
@@ -222,7 +223,7 @@ def read_index(timeout_seconds: float | None = None) -> int:
     PeerUnavailableError, and InvalidCommandError within `atomic`.
     """
     node = get_node()
-    if connections[node.config.database].in_atomic_block:
+    if connections[node.config.database].in_atomic_block and not node.joins_test():
         raise InvalidCommandError(
             noop(
                 "A linearizable read cannot be made within transaction.atomic(), which may keep "
@@ -262,42 +263,13 @@ def catch_up_to_plan(request_id: object = None, timeout_seconds: float | None = 
 def read_latest(name: str, timeout_seconds: float | None = None) -> tuple[Any, int]:
     """A linearizable read: a setting's value, and the index that set it (0 if it is not set)."""
     known_setting(name)
-    refuse_within_atomic(get_node())
+    node = get_node()
+    refuse_within_atomic(node)
+    if node.joins_test():
+        refuse_overridden([name])  # the caller may find nothing to change, and send no command
     catch_up(timeout_seconds)
     loaded = latest()
     return loaded.values[name], loaded.index_of(name)
-
-
-# -- checks before a command is sent
-
-
-def refuse_within_atomic(node: Node) -> None:
-    connection = connections[node.config.database]
-    if connection.in_atomic_block:
-        raise InvalidCommandError(
-            noop(
-                "A setting cannot be changed within transaction.atomic(): a rollback could not "
-                "undo it. Change it before or after the block, or in "
-                "transaction.on_commit(). With ATOMIC_REQUESTS each view is such a block, except "
-                "with @transaction.non_atomic_requests; so is each test, except with "
-                "TransactionTestCase and django_db(transaction=True)."
-            )
-        )
-    if not _has_autocommit(connection):
-        raise InvalidCommandError(
-            noop(
-                "A setting cannot be changed while autocommit is off: a rollback could not undo "
-                "it. Switch it on first: transaction.set_autocommit(True)."
-            )
-        )
-
-
-def _has_autocommit(connection: BaseDatabaseWrapper) -> bool:
-    try:
-        return connection.get_autocommit()
-    except SynchronousOnlyOperation as error:
-        advice = "In a coroutine, await config.aset(), aupdate(), areset() or aread()."
-        raise SynchronousOnlyOperation(advice) from error
 
 
 def _deadline(node: Node, timeout_seconds: float | None) -> float:

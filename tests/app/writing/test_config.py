@@ -174,8 +174,8 @@ def test_retry_of_a_successful_compare_and_set_returns_true():
 
 
 def test_write_within_atomic_is_refused_with_a_way_out():
-    """Often Django has started the transaction, around a view or a test."""
-    ways = "on_commit.*non_atomic_requests.*TransactionTestCase"
+    """Often Django has started the transaction, around a view or a migration."""
+    ways = "on_commit.*save_model.*non_atomic_requests.*@api_view.*as_view.*management command"
     with transaction.atomic(), pytest.raises(InvalidCommandError, match=ways):
         config.set("LIMIT", 20)
     with transaction.atomic():

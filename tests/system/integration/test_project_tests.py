@@ -104,6 +104,14 @@ class InTransaction(Each, TestCase):
         with transaction.atomic(), self.assertRaises(InvalidCommandError):
             config.MAX_ITEMS = 5
 
+class RolledBack(TestCase):
+    def test_change(self):
+        assert (config.MAX_ITEMS, len(history.changes())) == (20, 0)
+        config.set("MAX_ITEMS", 3)
+        assert self.client.get("/").text == "3"
+
+    test_same_change = test_change
+
 class Writing(TransactionTestCase):
     def test_assignment(self):
         assert (config.MAX_ITEMS, config.SITE_NAME) == (20, "Shop")
@@ -141,6 +149,7 @@ def test_with_database(commits):
     assert config.MAX_ITEMS == 20
     config.MAX_ITEMS = 5
     assert (config.MAX_ITEMS, len(history.changes())) == (5, commits)
+    assert config.compare_and_set("SITE_NAME", "Shop", "Deli")
 """
 
 
@@ -195,7 +204,7 @@ def test_tests_without_a_database_have_the_defaults_and_print_nothing(cluster):
 def test_tests_of_every_class_run_on_a_node_that_is_alone(cluster, options):
     cluster.write("shop/apps.py", READS_AT_START)
     cluster.write("test_it.py", HEADER + WITHOUT_DATABASE + WITH_DATABASE)
-    require_quiet(cluster.run("django", "test", *options), 11)
+    require_quiet(cluster.run("django", "test", *options), 13)
 
 
 SPAWNS_WORKERS = """
@@ -209,7 +218,7 @@ def test_parallel_workers_that_are_not_forked_have_a_node_that_is_alone_too(clus
     """That is the default on macOS and Windows, and on Linux from Python 3.14 on."""
     cluster.write("shop/apps.py", SPAWNS_WORKERS + READS_AT_START)
     cluster.write("test_it.py", HEADER + WITHOUT_DATABASE + WITH_DATABASE)
-    require_quiet(cluster.run("django", "test", "--parallel=2"), 11)
+    require_quiet(cluster.run("django", "test", "--parallel=2"), 13)
 
 
 @pytest.mark.long
@@ -222,7 +231,7 @@ def test_pytest_runs_them_too_and_every_snippet_of_the_page_on_testing(cluster):
         cluster.write(f"test_{number}.py", code)
     cluster.write("test_it.py", HEADER + WITHOUT_DATABASE + WITH_DATABASE + FUNCTIONS)
     plugins = ["-p", "no:cacheprovider", "-p", "raft_config.pytest_plugin"]
-    assert "23 passed" in cluster.run("pytest", "-q", *plugins)
+    assert "27 passed" in cluster.run("pytest", "-q", *plugins)
 
 
 MODELS = """
@@ -357,8 +366,8 @@ def test_assignment_in_a_transaction_of_the_project_is_refused_as_in_production(
 
 def test_assignment_between_tests_is_a_real_change(in_a_project, db, monkeypatch):
     monkeypatch.delenv("PYTEST_CURRENT_TEST")
-    with pytest.raises(InvalidCommandError, match="within transaction"):
-        config.MAX_ITEMS = 5
+    config.MAX_ITEMS = 5
+    assert StoredValue.objects.count() == 1
 
 
 def test_conditions_hold_when_a_test_overrides_the_middleware(declared, settings, rf):

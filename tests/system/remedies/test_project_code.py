@@ -73,7 +73,7 @@ def test_test_can_write_once_it_asks_for_the_database(tmp_path) -> None:
     test = "class Tests({}):\n    def test_write(self): config.set('MAX_ITEMS', 3)"
     project.write("test_it.py", HEADER + test.format("unittest.TestCase"))
     assert "must not use the real database" in project.run("django", "test", code=1)
-    project.write("test_it.py", HEADER + test.format("TransactionTestCase"))
+    project.write("test_it.py", HEADER + test.format("TestCase"))
     assert "Ran 1 test" in project.run("django", "test")
 
 
