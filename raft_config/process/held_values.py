@@ -15,7 +15,7 @@ from ..conf import RaftConfig
 from ..conf.isolation import after_test_rollback
 from ..storage.queries import stored_settings
 from .loader import Stored
-from .refresher import held_values, refresher_of, refreshers
+from .refresher import held_values, refresher_of
 
 NO_TOKEN: Final = -1
 """No version file has this token, so no read takes held values for current ones later."""
@@ -27,10 +27,8 @@ def prepare_rollback(config: RaftConfig) -> None:
     if alias not in held_values:
         # Hold these until the class ends. SQLite in memory keeps its table locks after the rollback
         # of a savepoint, so the refresher could load nothing in the remaining tests.
-        committed = _committed_values(config)
-        _hold(alias, committed)
+        held_values[alias] = _committed_values(config)
         after_test_transaction(alias, partial(held_values.pop, alias), outermost=True)
-        after_test_transaction(alias, partial(_go_back, config, committed), outermost=True)
     after_test_transaction(alias, partial(_go_back, config, held_values[alias]))
 
 
@@ -38,7 +36,8 @@ def hold_changes(config: RaftConfig) -> None:
     """After the node has applied an entry: hold the values that the test's connection sees."""
     identity, values = stored_settings(config.database)
     words = refresher_of(config).file.words
-    _hold(config.database, Stored(words, NO_TOKEN, identity.version, values, identity.incarnation))
+    stored = Stored(words, NO_TOKEN, identity.version, values, identity.incarnation)
+    held_values[config.database] = stored
 
 
 def _committed_values(config: RaftConfig) -> Stored:
@@ -50,13 +49,7 @@ def _committed_values(config: RaftConfig) -> Stored:
 
 
 def _go_back(config: RaftConfig, stored: Stored) -> None:
-    _hold(config.database, stored)
+    held_values[config.database] = stored
     refresher_of(config).publish(stored.version, stored.incarnation)
     for forget in after_test_rollback:
         forget()
-
-
-def _hold(alias: str, stored: Stored) -> None:
-    held_values[alias] = stored
-    for refresher in [*refreshers.values()]:  # a test that overrides NODE_ID has a second one
-        refresher.forget()

@@ -21,6 +21,7 @@ from ..history.watcher import watcher
 from ..live.cache import latest, on_load, reads_reflect
 from ..live.reader import Reader, unknown_attribute
 from ..live.tracebacks import hides_secrets
+from ..process.refresher import held_values
 from ..schema import bind, declared
 from ..schema.declarations import LATER_METHODS
 from ..storage.local.version_file import version_file_of
@@ -461,6 +462,8 @@ def wait_until_applied(
     node = get_node()
     if version_file_of(node.config).version() == index and reads_reflect(index):
         return  # the usual case of a linearizable read, which needs no query
+    if node.config.database in held_values and reads_reflect(index):
+        return  # a query from another thread would not see the changes of a `TestCase`
     seconds = node.config.write_timeout_seconds if timeout_seconds is None else timeout_seconds
     begun_at = time.monotonic() if begun_at is None else begun_at
     remaining_seconds = max(0.0, begun_at + seconds - time.monotonic())

@@ -12,10 +12,13 @@ from django.db import IntegrityError, OperationalError, connections, transaction
 from django.test import TestCase
 
 from raft_config import Setting, approvals, compat, config, history, rollouts
-from raft_config.exceptions import AwaitingApprovalError, InvalidCommandError
+from raft_config.exceptions import AwaitingApprovalError, InvalidCommandError, StaleReadError
 from raft_config.flags import add_to_flag
 from raft_config.models import FileContent
+from raft_config.node.node import get_node
+from raft_config.process.loader import Loader
 from raft_config.signals import config_changed
+from raft_config.storage.local.version_file import version_file_of
 from raft_config.testing import override_config
 
 from ...app.admin.conftest import Browser
@@ -91,6 +94,8 @@ def schedule(_test):
 def roll_out(_test):
     rollouts.start("BETA", True, steps=[("50 %", "1d")])
     assert {config.context(user=User(pk=pk)).BETA for pk in range(1, 60)} == {True, False}
+    rollouts.next_step("BETA")
+    assert config.BETA
 
 
 def approve(_test):
@@ -123,7 +128,7 @@ def use_command(_test):
 
 async def use_coroutine(_test):
     await config.aset("LIMIT", 3)
-    assert config.LIMIT == 3
+    assert (config.LIMIT, config.meta.values_age_seconds) == (3, 0)
 
 
 def set_on_commit(test):
@@ -211,14 +216,46 @@ def test_defaults_return_if_no_values_could_be_loaded_before_the_change(transact
     run_twice(change)
 
 
+def test_node_does_not_count_a_rolled_back_entry_as_applied(transactional_db):
+    index = config.set("LIMIT", 1)
+
+    def change(_test):
+        node = get_node()
+        assert version_file_of(node.config).version() == index
+        with mock.patch.object(node.latest, "monotonic", return_value=0.0):  # no time has passed
+            assert not node.wait_until_applied(index + 1, 0)
+        config.set("LIMIT", 2)
+
+    run_twice(change)
+
+
+def test_class_loads_the_values_once_and_flushes_nothing(transactional_db):
+    """With SQLite in memory, a second load would find the tables locked."""
+    with (
+        mock.patch.object(Loader, "load", autospec=True, side_effect=Loader.load) as load,
+        mock.patch("raft_config.storage.durability.FlushWatch.ensure_flushed") as flush,
+    ):
+        run_twice(add_items)
+    assert (load.call_count, flush.call_count) == (1, 0)
+
+
 # -- reads
 
 
 def test_every_thread_reads_the_change_without_a_query(db):
     config.set("LIMIT", 3)
-    with mock.patch("raft_config.storage.queries.poll_node") as poll:
+    with mock.patch("raft_config.storage.queries.stored_settings") as load:
         assert in_thread(lambda: config.LIMIT) == 3
-    poll.assert_not_called()
+    load.assert_not_called()
+
+
+def test_every_thread_has_reached_the_index_of_an_earlier_change(db):
+    index = config.set("LIMIT", 3)
+    config.set("LIMIT", 4)
+    get_node().latest.seen = None  # as after a pause
+    assert in_thread(lambda: config.read("LIMIT", at_least=index, timeout_seconds=0)) == 4
+    with pytest.raises(StaleReadError):
+        config.read("LIMIT", at_least=index + 100, timeout_seconds=0)
 
 
 def test_node_reports_the_change_as_current(db):
