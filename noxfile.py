@@ -3,6 +3,7 @@
     nox -s "tests(3.15-6.1)"          one pair
     nox -s lowest                     the oldest releases that pyproject.toml allows
     nox -s newest                     the newest releases that it allows
+    nox -s prerelease                 the next Django, once it has an alpha release
     nox -s one_node                   a single site with this Python, also on Windows and macOS
     nox -s dist                       the wheel and the sdist, in dist/
     tests/postgres.sh nox -R          all again, on PostgreSQL, in the environments already made
@@ -89,6 +90,19 @@ def newest(session: nox.Session) -> None:
     pins = pinned(session, TOOLS.__contains__)
     session.install("--upgrade", "-c", pins, "asgiref", *bounds(), *TOOLS, "psycopg[binary]")
     run_tests(session, WITH_LONG_TESTS)
+
+
+@nox.session(default=False)
+def prerelease(session: nox.Session) -> None:
+    """The newest Django for this Python, even a pre-release or one beyond our bound."""
+    pins = pinned(session, TOOLS.__contains__)
+    session.install("--upgrade", "-c", pins, *bounds(), *TOOLS, "psycopg[binary]")
+    session.install("--upgrade", "--pre", "django")
+    version = str(session.run("python", "-m", "django", "--version", silent=True)).strip()
+    series = re.match(r"\d+\.\d+", version)[0]
+    if any(series == django for _python, django in PAIRS):
+        session.skip(f"The newest Django is {version}, which the other sessions test.")
+    run_tests(session, WITHOUT_LONG_TESTS)
 
 
 @nox.session(default=False)

@@ -21,6 +21,20 @@ jobs:
       - id: list
         run: echo "names=$(.ci/more | cut -d ' ' -f 1 | jq -Rcn '[inputs]')" >>"$GITHUB_OUTPUT"
 
+  django-prerelease:
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # the tests run earlier releases
+          persist-credentials: false
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.x" # a new Django may need the newest one
+      - run: python -m pip install nox
+      - run: python -m nox --session prerelease
+
   more:
     needs: parts
     strategy:
