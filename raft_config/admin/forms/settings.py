@@ -286,7 +286,8 @@ class EditorForm(WhenForm):
             {name: present[name] if name in names else state for name, state in self.seen.items()}
         )
         before = {name: state for name, state in self.seen.items() if name in names}
-        data["conflicts"] = dump_shown({**self.conflicting, **before})
+        # After a second conflict, the input is still an edit of the value that was shown first.
+        data["conflicts"] = dump_shown({**before, **self.conflicting})
         for name in names:
             data.pop(CHOICE + name, None)
         return self.with_data(data)

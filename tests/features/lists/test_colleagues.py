@@ -96,6 +96,20 @@ def test_third_edit_is_not_overwritten_by_both(editor):
     assert config.BETA == []
 
 
+@pytest.mark.parametrize(
+    ("theirs", "kept"), [(["ann", "ben"], ["ann", "ben", "ada", "cyd"]), ([], ["ada"])]
+)
+def test_second_conflict_is_compared_with_the_value_that_was_edited(editor, theirs, kept):
+    config.BETA = ["ann"]
+    form = editor.form(page("BETA"))
+    config.BETA = theirs
+    conflict = editor.post(page("BETA"), changed(form, value__BETA="ann\ncyd"), 409)
+    config.add_items("BETA", "ada")
+    conflict = editor.send_again(conflict, 409, choice__BETA="mine")
+    editor.send_again(conflict, 302 if theirs else 409, choice__BETA="both")
+    assert config["BETA"] == kept
+
+
 def test_both_becomes_a_request_where_approval_is_needed(deploy, editor):
     deploy(BETA=segment(approval=True))
     colleague("approve_storedvalue")
