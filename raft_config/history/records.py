@@ -340,7 +340,14 @@ def scheduled() -> list[Scheduled]:
 
 def load_schedule(stored: Mapping[str, ValueRecord] | None) -> list[Scheduled]:
     """Like `scheduled`. Pass the values as `stored` to save a query if they are already loaded."""
-    rows = [(row, read_scheduled(row)) for row in whole_schedule(database())]
+    return scheduled_among(whole_schedule(database()), stored)
+
+
+def scheduled_among(
+    whole: Iterable[Scheduled], stored: Mapping[str, ValueRecord] | None
+) -> list[Scheduled]:
+    """Like `load_schedule`, for rows that are already loaded."""
+    rows = [(row, read_scheduled(row)) for row in whole]
     pending = [row for row, kind in rows if not isinstance(kind, ChangeRequest)]
     has_ends = any(isinstance(kind, TemporaryEnd) for _row, kind in rows)
     present = present_names()

@@ -14,7 +14,7 @@ from ..live.setting_state import SettingState, setting_state_of
 from ..node.node import get_node
 from ..process.refresher import refresher_of
 from ..schema import declared, present_names
-from ..state_machine import ChangeRequest, Pending, Value, read_scheduled
+from ..state_machine import ChangeRequest, Pending, Scheduled, Value, read_scheduled
 from ..storage.local.version_file import VERSION
 from ..storage.rows import whole_schedule
 from . import records
@@ -82,8 +82,13 @@ def may_be_scheduled(names: Collection[str]) -> bool:
 
 def pending() -> list[Pending]:
     """The schedule, soonest first. Expired requests are left out, even if no driver is running."""
+    return pending_among(whole_schedule(records.database()))
+
+
+def pending_among(rows: Iterable[Scheduled]) -> list[Pending]:
+    """Like `pending`, for rows that are already loaded."""
     schedule: list[Pending] = []
-    for scheduled in map(read_scheduled, whole_schedule(records.database())):
+    for scheduled in map(read_scheduled, rows):
         if not isinstance(scheduled, ChangeRequest):
             schedule.append(scheduled)
         elif scheduled.deadline > time.time():

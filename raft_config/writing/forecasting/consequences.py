@@ -194,11 +194,13 @@ def outdated_request_warnings(
     command: Command, name: str, present: Present, wording: Wording
 ) -> Iterator[Consequence]:
     """Warn of each open request that a change of this setting makes out of date."""
-    for request in present.approvable_requests:
+    for request in present.open_requests:
         if name not in request.names or (command.apply_at or 0) >= request.deadline:
             continue
         if _asks_for_the_same(request, command, name):
             continue  # it is this change, or is not needed after it
+        if request.number in present.outdated_requests:
+            continue
         text = _(
             "Request %(number)d of %(user)s also changes %(name)s. Once this change is in force, "
             "that request can no longer be approved."

@@ -15,7 +15,7 @@ from django.db import Error as DatabaseFailure
 from ..._hooks import hook
 from ...history import records, temporary_values
 from ...history.forecast import Span, Timeline, machine_state_of, timeline_in
-from ...history.states import pending
+from ...history.states import pending_among
 from ...live.setting_state import SettingState, setting_state_of, state_in
 from ...node.node import Node, get_node
 from ...schema import resolve
@@ -33,7 +33,7 @@ from ...state_machine import (
     read_scheduled,
 )
 from ...storage import stored_settings
-from ..admitting import gate
+from ...storage.rows import whole_schedule
 from ..admitting.stale_requests import outdated_among
 
 T = TypeVar("T")
@@ -59,7 +59,8 @@ class Present:
             _identity, stored = stored_settings(records.database())
         self.values = {**stored, **resolve(stored)}
         """The stored values. Renamed settings are also listed under their current names."""
-        rows = records.load_schedule(stored)
+        self._rows = whole_schedule(records.database())
+        rows = records.scheduled_among(self._rows, stored)
         self.schedule = [row for row in rows if not isinstance(read_scheduled(row), ChangePart)]
 
     @classmethod
@@ -76,13 +77,14 @@ class Present:
         return temporary_values.temporary_changes()
 
     @cached_property
-    def approvable_requests(self) -> list[ChangeRequest]:
-        """The open requests that are not out of date."""
-        if not gate.is_in_use():
-            return []
-        requests = [row for row in pending() if isinstance(row, ChangeRequest)]
-        reasons = outdated_among(requests)
-        return [request for request in requests if not reasons[request.number]]
+    def open_requests(self) -> list[ChangeRequest]:
+        return [row for row in pending_among(self._rows) if isinstance(row, ChangeRequest)]
+
+    @cached_property
+    def outdated_requests(self) -> set[int]:
+        """The numbers of the open requests that can no longer be approved. It costs queries."""
+        reasons = outdated_among(self.open_requests)
+        return {number for number, reason in reasons.items() if reason}
 
     @cached_property
     def is_muted(self) -> bool:

@@ -88,8 +88,10 @@ def clauses_for_the_builder(text):
     return json.loads(context["widget"]["attrs"]["data-raft-clauses"])
 
 
-def test_builder_is_left_out_for_an_editor_who_asks_for_text(rf, transactional_db):
-    assert vocabulary(rf.get("/?text=1"))["vocabulary"] is None
+def test_builder_is_left_out_for_an_editor_who_asks_for_text(rf, transactional_db, admin_user):
+    request = rf.get("/?text=1")
+    request.user = admin_user
+    assert vocabulary(request)["vocabulary"] is None
 
 
 def test_rows_are_the_numbered_conditions_in_the_order_of_the_page():

@@ -188,7 +188,9 @@ def test_cell_of_a_switched_off_setting_leaves_out_the_value_that_is_kept():
     assert "77" not in new.text
 
 
-def test_builder_offers_several_inputs_only_for_comparisons_with_a_list(rf):
-    groups = vocabulary(rf.get("/"))["vocabulary"]["operatorGroups"]
+def test_builder_offers_several_inputs_only_for_comparisons_with_a_list(rf, admin_user):
+    request = rf.get("/")
+    request.user = admin_user
+    groups = vocabulary(request)["vocabulary"]["operatorGroups"]
     assert "is one of" in groups["lists"]
     assert "at least" not in groups["lists"]

@@ -219,8 +219,8 @@ def test_each_comparison_of_the_list_can_be_written_and_read():
         assert {attribute.name: attribute for attribute in attributes()}["language"].choices[
             "fr"
         ] == "Französisch"
-    assert found["plan"].operators == tuple(COMPARISONS)
-    for operator in COMPARISONS:
+    assert (*found["plan"].operators, "listed in", "not listed in") == tuple(COMPARISONS)
+    for operator in found["plan"].operators:
         clause = Clause(
             "plan",
             operator,
