@@ -27,7 +27,8 @@ PAGE = (
     (ROOT / "docs/flags/flag-recipes.md").read_text().replace("\\\n", "")
 )  # as a shell joins lines
 INTRODUCTION, ALL_ON, EXPORTED, OLD_VIEW, SALT, AB_TEST, WHO, WITH_ATTRIBUTES = PAGE.split("\n## ")
-CONTEXT, DEVICE, HOURS, DEPENDENCY, SEGMENT, LINK = WITH_ATTRIBUTES.split("\n### ")
+CONTEXT, DEVICE, HOURS, DEPENDENCY, LINK = WITH_ATTRIBUTES.split("\n### ")
+SEGMENT = (ROOT / "tests/system/integration/recipe_of_1_1.md").read_text()
 FILE = re.compile(r"^```python\n# (\S+)\.py\n(.*?)^```", re.MULTILINE | re.DOTALL)
 
 override_raft_config = pytest_plugin.override_raft_config
