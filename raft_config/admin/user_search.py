@@ -13,6 +13,7 @@ from django.contrib.admin import AdminSite
 from django.contrib.auth import get_user_model
 from django.core.exceptions import PermissionDenied, ValidationError
 from django.http import HttpRequest, JsonResponse
+from django.utils.translation import gettext as _
 
 from .. import permissions
 
@@ -75,4 +76,6 @@ def _label(user: Any) -> str:
     """It includes the username, because Firefox shows only the label."""
     full_name = user.get_full_name() if hasattr(user, "get_full_name") else str(user)
     parts = [str(part) for part in (user.get_username(), full_name, _address(user)) if part]
+    if not user.is_active:
+        parts.append(_("inactive account"))
     return " · ".join(dict.fromkeys(parts))

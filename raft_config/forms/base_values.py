@@ -11,6 +11,7 @@ from ..live.setting_state import SettingState
 from ..schema import declared, display, own, shorten
 from ..schema.strict_json import parse_cases, typed_text
 from ..writing.config_object import config
+from .list_differences import edits_of_list
 from .shown import Shown, decode_shown, shown_state
 from .unreadable import would_lose_rules
 
@@ -63,9 +64,15 @@ class BaseValue:
             return _("Somebody else has changed this in the meantime.")
         if present.text == earlier.text:
             return ""
-        value = display(self.setting, decode_shown(self.setting, present.text))
+        theirs = decode_shown(self.setting, present.text)
+        if edits := edits_of_list(decode_shown(self.setting, earlier.text), theirs):
+            message = _(
+                "Somebody else has changed this list. %s Make the same edit here, or saving again "
+                "undoes it."
+            )
+            return message % edits
         message = _("Somebody else has changed this to “%s”. Save again to replace that value.")
-        return message % shorten(value, MAX_IN_CONFLICT)
+        return message % shorten(display(self.setting, theirs), MAX_IN_CONFLICT)
 
     def obstacle(self) -> str:
         """Why the value cannot be edited now, or "".

@@ -24,7 +24,7 @@ from ...forms.shown import Shown, decode_shown, dump_shown, load_shown, shown_st
 from ...forms.unreadable import would_lose_rules
 from ...history.states import current_states
 from ...live.setting_state import setting_state_of, state_in
-from ...schema import Setting
+from ...schema import Conditional, Setting
 from ...state_machine import Value
 from ...writing.planning.plan import ChangePlan
 from .merging import with_both_additions
@@ -286,8 +286,11 @@ class EditorForm(WhenForm):
             {name: present[name] if name in names else state for name, state in self.seen.items()}
         )
         before = {name: state for name, state in self.seen.items() if name in names}
-        # After a second conflict, the input is still an edit of the value that was shown first.
-        data["conflicts"] = dump_shown({**before, **self.conflicting})
+        for name in before.keys() & self.conflicting.keys():
+            # After a second conflict, the typed names are still an edit of those shown first.
+            if isinstance(self.typed_values().get(name), list | Conditional):
+                before[name] = self.conflicting[name]
+        data["conflicts"] = dump_shown({**self.conflicting, **before})
         for name in names:
             data.pop(CHOICE + name, None)
         return self.with_data(data)

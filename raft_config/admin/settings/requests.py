@@ -47,7 +47,7 @@ def list_page(page: PageAdmin, request: HttpRequest) -> HttpResponseBase:
     ]
     waiting = requests.open_requests()
     outdated = requests.outdated_reasons(waiting, user)
-    present = cache(Present)  # read at most once, and only if a request has names
+    present = cache(_present_for_differences)  # read at most once, and only if a request has names
     waiting_rows = []
     to_approve = 0
     for change_request in waiting:
@@ -66,6 +66,12 @@ def list_page(page: PageAdmin, request: HttpRequest) -> HttpResponseBase:
         waiting=waiting_rows,
         closed=list(request_rows(closed, user)),
     )
+
+
+def _present_for_differences() -> Present:
+    present = Present()
+    present.open_requests = []  # only warnings need them, and checking them costs queries
+    return present
 
 
 def _with_edits(

@@ -135,7 +135,7 @@ def warnings_about(value: Any, reader: Any = None) -> list[str]:
     about_operands = (
         text for clause in clauses for text in _operand_warnings(clause, known, segments)
     )
-    warnings = list(islice(chain(about_operands, about_types), MAX_WARNINGS))
+    warnings = _first_warnings(chain(about_operands, about_types))
     if _names_in(clauses, "user"):
         warnings += unchecked_warnings("user", reader)
     return warnings
@@ -162,7 +162,14 @@ def warnings_about_items(attribute: str, items: Sequence[str], reader: Any = Non
         return unchecked_warnings(attribute, reader) if items else []
     values = known[attribute]
     unknown = (item for item in items if not _is_among(attribute, item, values.choices))
-    return [_unknown_warning(attribute, item, values) for item in islice(unknown, MAX_WARNINGS)]
+    return _first_warnings(_unknown_warning(attribute, item, values) for item in unknown)
+
+
+def _first_warnings(warnings: Iterator[str]) -> list[str]:
+    first = list(islice(warnings, MAX_WARNINGS))
+    if any(warnings):
+        first[-1] += " " + _("Further warnings are left out, so check the other values too.")
+    return first
 
 
 def visible_segments(reader: Any) -> list[str]:

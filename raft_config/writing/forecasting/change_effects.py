@@ -25,6 +25,7 @@ from ...history.timeline_text import (
     requested_period_in_words,
 )
 from ...live.rollout import Rollout
+from ...live.segment_uses import dependents
 from ...live.setting_state import SettingState, is_rule_edit, state_in
 from ...schema.conditions import parse_condition
 from ...schema.conditions.conditional import Condition
@@ -49,7 +50,13 @@ from .rule_warnings import (
     unreadable_rule_warnings,
     who_keeps_new_value,
 )
-from .segment_effects import list_consequences, new_use_warnings, uses_with
+from .segment_effects import (
+    dependent_warnings,
+    list_consequences,
+    new_use_warnings,
+    still_listed_warnings,
+    uses_with,
+)
 from .trial import Present, Trial, run_trial
 from .undone_edits import undone_edit_warnings
 
@@ -91,8 +98,7 @@ def effects_of(
         if name in typed_conditions:
             consequences += change.condition_warnings(reader)
         if change.after.setting and change.after.setting.segment:
-            uses = uses_with(command.values, present)
-            consequences += list_consequences(change.replaced, change.after, uses, reader, wording)
+            consequences += change.named_list_consequences(present, names, reader)
         consequences += change.next_value()
         overlap_warnings = chain(change.cut_short(), change.dropped_end(), change.overwritten())
         consequences += islice(overlap_warnings, 1)  # all three describe the same overlap
@@ -379,8 +385,19 @@ class _Change:
         else:
             warnings = warnings_about(self.after.conditional, reader)
         warnings += new_use_warnings(self.replaced, self.after, self.command.values, reader)
+        warnings += still_listed_warnings(self.replaced, self.after, self.command.values, reader)
         for warning in warnings:
             yield Consequence(ConsequenceKind.DOUBTFUL_CONDITION, self.name, warning)
+
+    def named_list_consequences(
+        self, present: Present, changed: Collection[str], reader: Any
+    ) -> Iterator[Consequence]:
+        """What this edit of a named list does. `changed` are all settings of the command."""
+        uses = uses_with(self.command.values, present)
+        yield from list_consequences(self.replaced, self.after, uses, reader, self.wording)
+        unchanged = [name for name in dependents(self.name, uses, reader) if name not in changed]
+        flags = [present.setting_state_of(name) for name in unchanged]
+        yield from dependent_warnings(self.replaced, self.after, flags, self.wording)
 
     def next_value(self) -> Iterator[Consequence]:
         """Report the value that is restored next, or a scheduled value hidden by a switch-off."""

@@ -2,21 +2,27 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
-from typing import Any
+from typing import Any, Final
 
 from django.utils.translation import gettext as _
 
 from ...history.timeline_text import Wording
 from ...live.cache import latest
-from ...live.segment_uses import SegmentUse, dependents, is_visible, uses_in, uses_of
+from ...live.segment_uses import SegmentUse, conditions_of, dependents, is_visible, uses_in, uses_of
 from ...live.segments import find_list
 from ...live.setting_state import SettingState
 from ...schema.conditions.localized import joined
+from ...schema.conditions.operators import NAMING
+from ...schema.conditions.phrases import short_list
 from ...schema.conditions.segments import NamedList
 from .advice import unchecked_warnings, warnings_about_items
 from .consequences import Consequence, ConsequenceKind
 from .trial import Present
+
+MAX_NAMED: Final = 10
+MAX_CHARACTERS: Final = 300
 
 
 def list_consequences(
@@ -39,6 +45,72 @@ def list_consequences(
     for attribute in sorted({use.attribute for use in uses if use.segment == name}):
         for warning in warnings_about_items(attribute, added, reader):
             yield Consequence(ConsequenceKind.DOUBTFUL_ITEM, name, warning)
+    for warning in _duplicate_warnings(before, after, wording):
+        yield Consequence(ConsequenceKind.DOUBTFUL_ITEM, name, warning)
+
+
+def _duplicate_warnings(
+    before: SettingState, after: SettingState, wording: Wording
+) -> Iterator[str]:
+    """Pasted batches overlap. Whoever then deletes one line believes that the customer is gone."""
+    old_counts = Counter(NamedList(before.value).texts)
+    new_counts = Counter(NamedList(after.value).texts)
+    name = wording.name(after.name)
+    if repeated := [item for item in new_counts - old_counts if new_counts[item] > 1]:
+        text = _("%(name)s now has %(items)s more than once.")
+        yield text % {"name": name, "items": _listed(repeated)}
+    if remaining := [item for item in old_counts - new_counts if item in new_counts]:
+        text = _("%(name)s still has %(items)s. Only a duplicate is removed.")
+        yield text % {"name": name, "items": _listed(remaining)}
+
+
+def dependent_warnings(
+    before: SettingState, after: SettingState, flags: Iterable[SettingState], wording: Wording
+) -> Iterator[Consequence]:
+    """Warn of each of these flags for which the edit of its list does less than it seems to."""
+    old_items = set(NamedList(before.value).texts)
+    new_items = set(NamedList(after.value).texts)
+    for flag in flags:
+        if flag.setting is None or flag.setting.is_secret:
+            continue
+        label = wording.name(flag.name)
+        if flag.is_off and new_items - old_items:
+            text = _("%s is switched off, so its rules do not apply now.") % label
+            yield Consequence(ConsequenceKind.DOUBTFUL_ITEM, after.name, text)
+        named: set[str] = set()
+        for use in uses_of(flag):
+            if use.segment == after.name:
+                named |= _own_names(flag, use.attribute)
+        if remaining := named & (old_items - new_items):
+            text = _("%(name)s also names %(items)s in a rule of its own.")
+            text %= {"name": label, "items": _listed(remaining)}
+            yield Consequence(ConsequenceKind.DOUBTFUL_ITEM, after.name, text)
+
+
+def still_listed_warnings(
+    before: SettingState, after: SettingState, changed: Iterable[str], reader: Any
+) -> Iterator[str]:
+    """Warn if a name leaves a flag's rules, but not a list that the flag has named before too."""
+    for use in sorted(set(uses_of(after)).intersection(uses_of(before))):
+        named_list = find_list(use.segment, latest())
+        if named_list is None or use.segment in changed or not is_visible(use.segment, reader):
+            continue
+        removed = _own_names(before, use.attribute) - _own_names(after, use.attribute)
+        if any(named_list.lookup_for(use.attribute).include(name) for name in removed):
+            yield _("A name that leaves these rules is still in the list %s.") % use.segment
+
+
+def _own_names(flag: SettingState, attribute: str) -> set[str]:
+    names: set[str] = set()
+    for condition in conditions_of(flag):
+        for clause in condition.comparisons:
+            if clause.attribute == attribute and clause.operator in NAMING:
+                names.update(clause.operands)
+    return names
+
+
+def _listed(items: Iterable[str]) -> str:
+    return short_list(sorted(items), MAX_CHARACTERS, MAX_NAMED)
 
 
 def uses_with(new_texts: Mapping[str, str], present: Present) -> list[SegmentUse]:

@@ -12,6 +12,7 @@ from django.core.exceptions import ValidationError
 
 from ...exceptions import InvalidCommandError, noop
 from ...history.states import current_state, segment_uses
+from ...live.attributes import user_model
 from ...live.cache import latest
 from ...live.setting_state import SettingState
 from ...live.tracebacks import hides_secrets
@@ -20,6 +21,7 @@ from ...schema.conditions.segments import NamedList
 from ...schema.strict_json import plain_value
 from ..answering.options import Options
 from ..building.command_builder import Author, changeable_setting, require_room
+from ..forecasting.accounts import existing_names
 from .flag_lists import checked_attribute, plan_flag_edit
 from .list_edits import ListEdit, edit_from_python, refuse_if_not_lasting
 from .plan import ChangePlan, plan_fields
@@ -122,7 +124,10 @@ def _plan_list_edit(name: str, items: Sequence[Any], *, adds: bool) -> ListEdit:
     _refuse_unless_plain(state)
     edited = _edited(state.value, items, adds=adds)
     if not adds and state.setting and state.setting.segment:
-        _refuse_if_still_matched(name, edited, items)
+        attributes = {use.attribute for use in segment_uses(latest().stored) if use.segment == name}
+        _refuse_if_still_matched(name, edited, items, attributes)
+        if "user" in attributes and user_model():
+            _refuse_wrong_case(state, items)
     plan = ChangePlan({})
     if lacks_edit(state):
         plan = ChangePlan({name: edited}, expected={name: state.index})
@@ -147,10 +152,11 @@ def _refuse_unless_plain(state: SettingState) -> None:
         raise InvalidCommandError(problem, name=state.name)
 
 
-def _refuse_if_still_matched(name: str, edited: Sequence[Any], removed: Sequence[Any]) -> None:
+def _refuse_if_still_matched(
+    name: str, edited: Sequence[Any], removed: Sequence[Any], attributes: set[str]
+) -> None:
     """Rules match more than equal items: "ACME" matches "acme", and a network its addresses."""
     remaining = NamedList(edited)
-    attributes = {use.attribute for use in segment_uses(latest().stored) if use.segment == name}
     for item in removed:
         if any(remaining.lookup_for(attribute).include(item) for attribute in attributes):
             problem = noop(
@@ -158,6 +164,20 @@ def _refuse_if_still_matched(name: str, edited: Sequence[Any], removed: Sequence
                 "range. Remove that item as the list has it."
             )
             raise InvalidCommandError(problem, name=name, item=item)
+
+
+def _refuse_wrong_case(state: SettingState, removed: Sequence[Any]) -> None:
+    """Removing "Ada" leaves "ada" in the list. That is right only if both are accounts."""
+    listed = set(NamedList(state.value).texts)
+    given = set(NamedList(removed).texts)
+    remaining = {item.casefold(): item for item in listed - given}
+    similar = {item for item in given - listed if item.casefold() in remaining}
+    if mistyped := similar - existing_names("user", similar):
+        item = min(mistyped)
+        problem = noop("%(name)s has %(listed)s, but not %(item)s. Write it as the list does.")
+        raise InvalidCommandError(
+            problem, name=state.name, listed=remaining[item.casefold()], item=item
+        )
 
 
 def _edited(value: Any, items: Sequence[Any], *, adds: bool) -> list[Any]:

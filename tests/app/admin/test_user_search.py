@@ -57,3 +57,8 @@ def test_only_those_who_can_search_the_list_of_users_get_suggestions(
         with monkeypatch.context() as patch:
             patch.setattr(user_admin, method, lambda *_: False)
             assert_refused(editor)
+
+
+def test_inactive_account_is_marked(editor, user_admin):
+    user_admin.model.objects.create(username="gone", is_active=False)
+    assert found(editor, "gon") == [["gone", "gone · inactive account"]]

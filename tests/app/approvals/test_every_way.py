@@ -148,7 +148,7 @@ OTHERS = {
         *("config.aread", "proposals.catch_up", "proposals.earlier_answer"),
         *("proposals.read_index", "proposals.read_latest"),
         *("admin storedvalue_export", "admin storedvalue_requests", "admin change_changelist"),
-        *("admin change_diff", "admin scheduledchange_changelist"),
+        *("admin change_diff", "admin scheduledchange_changelist", "admin storedvalue_users"),
         *("admin request_changelist", "admin storedvalue_progress", "admin storedvalue_lookup"),
     ),
     "answers a request": (

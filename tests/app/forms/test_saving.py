@@ -220,7 +220,8 @@ def test_unknown_user_in_a_named_list_is_reported_to_those_who_see_users(
     config.set("LIMIT", Conditional(10, {"user listed in TESTERS": 20}))
     form_class = form_of("TESTERS")
     bob = django_user_model.objects.create_user("bob")
-    assert warnings_of(send(form_class(), TESTERS="x"), bob) == []
+    unchecked = ["The usernames were not checked, because you may not view users."]
+    assert warnings_of(send(form_class(), TESTERS="x"), bob) == unchecked
     assert warnings_of(send(form_class(), TESTERS="y"), "bob") == []
     assert warnings_of(send(form_class(), TESTERS="bob\nz"), admin_user) == [
         "“z” is not a known user on this node."
