@@ -68,6 +68,16 @@ def test_older_copy_votes_for_no_other_candidate_of_the_same_term(node):
         vote(node, "c")
 
 
+def test_rollback_of_a_test_case_is_not_taken_for_an_older_copy(node, monkeypatch):
+    node.receive(from_peer(node, append(1)))
+    node.clock.skipped += 10
+    copy = copied()
+    monkeypatch.setattr("raft_config.storage.database.is_in_test_transaction", lambda _alias: True)
+    assert vote(node, "b")
+    restore(copy)
+    assert vote(node, "c")
+
+
 def test_older_copy_neither_campaigns_nor_leads_nor_acknowledges(node):
     elect(node)
     copy = copied()
