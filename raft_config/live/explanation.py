@@ -30,6 +30,7 @@ logger = logging.getLogger("raft_config")
 
 SINGLE_VALUED: Final = ("language", "site", NODE, *FLAGS)
 """A visitor has only one value of these attributes, but may have several of any other."""
+_ARGUMENTS_OF_VISITOR: Final = ("self", "request", "user")
 
 
 @dataclass(frozen=True, slots=True)
@@ -349,9 +350,10 @@ def typed_attributes(known: Iterable[str]) -> dict[str, list[str]]:
     attributes: dict[str, list[str]] = {}
     for text in known:
         name, sign, value = text.partition("=")
-        name = name.lower()
-        if not sign or not name.isidentifier() or name in ("self", "request", "user"):
+        if not sign or not name.isidentifier() or name in _ARGUMENTS_OF_VISITOR:
             raise InvalidCommandError(noop("Write each attribute as ATTRIBUTE=VALUE."))
+        if name.lower() not in _ARGUMENTS_OF_VISITOR:  # "User" must not replace the argument
+            name = name.lower()
         attributes.setdefault(name, []).append(value)
     return attributes
 

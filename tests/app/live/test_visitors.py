@@ -262,6 +262,10 @@ def test_site_that_is_left_empty_is_asked_for():
     ]
 
 
+def test_user_without_an_account_can_be_typed_with_a_capital():
+    assert described_visitor(None, ["User=zoe"]).attribute("user") == "zoe"
+
+
 @pytest.mark.parametrize("text", ["plan", "a plan=pro", "user=ada"])
 def test_attribute_needs_a_name_and_a_value(text):
     with pytest.raises(InvalidCommandError, match="ATTRIBUTE=VALUE"):
