@@ -73,7 +73,7 @@ def _visible_request_or_404(user: Any, number: int) -> ChangeRequest:
 def _rows(user: Any, change_requests: list[ChangeRequest]) -> list[dict[str, Any]]:
     still_open = [request for request in change_requests if request.status == RequestStatus.OPEN]
     outdated = requests.outdated_reasons(still_open, user)
-    present = Present()
+    present = Present.knowing(outdated)
     return [
         _row(user, change_request, outdated.get(change_request.number, ""), present)
         for change_request in change_requests

@@ -47,7 +47,8 @@ def list_page(page: PageAdmin, request: HttpRequest) -> HttpResponseBase:
     ]
     waiting = requests.open_requests()
     outdated = requests.outdated_reasons(waiting, user)
-    present = cache(_present_for_differences)  # read at most once, and only if a request has names
+    # It is read at most once, and only if a request has names.
+    present = cache(partial(Present.knowing, outdated))
     waiting_rows = []
     to_approve = 0
     for change_request in waiting:
@@ -66,12 +67,6 @@ def list_page(page: PageAdmin, request: HttpRequest) -> HttpResponseBase:
         waiting=waiting_rows,
         closed=list(request_rows(closed, user)),
     )
-
-
-def _present_for_differences() -> Present:
-    present = Present()
-    present.open_requests = []  # only warnings need them, and checking them costs queries
-    return present
 
 
 def _with_edits(

@@ -23,7 +23,7 @@ from .write_options import author_from_options, note_options
 def _requests(terminal: Terminal, _options: Namespace) -> Exit:
     open_requests = requests.open_requests()
     outdated = requests.outdated_reasons(open_requests)
-    present = Present()
+    present = Present.knowing(outdated)
     data = []
     lines = []
     for request in open_requests:

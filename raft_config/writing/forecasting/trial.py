@@ -64,6 +64,14 @@ class Present:
         self.schedule = [row for row in rows if not isinstance(read_scheduled(row), ChangePart)]
 
     @classmethod
+    def knowing(cls, outdated_reasons: dict[int, str]) -> Present:
+        """For a list of requests, whose reasons are loaded already."""
+        present = cls()
+        if all(request.number in outdated_reasons for request in present.open_requests):
+            present.outdated_reasons = outdated_reasons
+        return present
+
+    @classmethod
     def of(cls, state: State) -> Present:
         """Build a `Present` from `state` instead of this node's current state."""
         present = cls(state.values)
@@ -81,10 +89,9 @@ class Present:
         return [row for row in pending_among(self._rows) if isinstance(row, ChangeRequest)]
 
     @cached_property
-    def outdated_requests(self) -> set[int]:
-        """The numbers of the open requests that can no longer be approved. It costs queries."""
-        reasons = outdated_among(self.open_requests)
-        return {number for number, reason in reasons.items() if reason}
+    def outdated_reasons(self) -> dict[int, str]:
+        """By number, why each open request can no longer be approved, or "". It costs queries."""
+        return outdated_among(self.open_requests)
 
     @cached_property
     def is_muted(self) -> bool:
