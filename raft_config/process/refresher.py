@@ -306,7 +306,7 @@ class Refresher:
         error = None
         context_token = is_polling.set(True)
         try:
-            if not (attempt.has_polled or self._is_current(with_values=False)):
+            if self._needs_poll(attempt):
                 self._keep_if_latest(attempt, self._loader.poll(run, attempt.timed))
                 attempt.has_polled = True
             if attempt.with_values and not self._loader.has_latest:
@@ -323,6 +323,15 @@ class Refresher:
         self._keep_if_latest(attempt, partial(self._note_result, attempt, error))
         attempt.done.set()
         self._report()
+
+    def _needs_poll(self, attempt: Attempt) -> bool:
+        if attempt.has_polled:
+            return False
+        if not self._is_current(with_values=False):
+            return True
+        # After a failure, an attempt without any query would count as a recovery.
+        will_load = attempt.with_values and not self._loader.has_latest
+        return self.problem is not None and not will_load
 
     def _keep_if_latest(self, attempt: Attempt, keep: Keep) -> None:
         with self._lock:

@@ -72,6 +72,18 @@ def test_refusal_is_logged_once_and_so_is_the_recovery(database, caplog):
     ]
 
 
+def test_attempt_right_after_a_failed_one_is_no_recovery(database, monkeypatch):
+    monkeypatch.setattr(module, "POLL_SECONDS", math.inf)
+    database.error = OperationalError("refused")
+    let_a_second_pass()
+    assert config.LIMIT == 20
+    assert refresher().problem
+    # A second thread had found the values expired, just before that attempt failed.
+    attempt = refresher()._attempt_to_wait_for(with_values=True)
+    assert attempt.done.wait(PATIENCE_SECONDS)
+    assert refresher().problem
+
+
 @pytest.mark.parametrize(("error", "lines"), [("refused", 1), ("no such table: node", 0)])
 def test_defaults_have_no_age_and_are_no_outage_before_migrate(database, caplog, error, lines):
     refresher().forget()
