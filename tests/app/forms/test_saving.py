@@ -8,7 +8,7 @@ from django.core.files.uploadedfile import SimpleUploadedFile
 from django.core.validators import MinValueValidator
 
 from raft_config import Conditional, Setting, config, history, rollouts
-from raft_config.exceptions import ConflictError, UnavailableError
+from raft_config.exceptions import AwaitingApprovalError, ConflictError, UnavailableError
 from raft_config.forms import settings_form
 
 from .conftest import form_of, saved, send
@@ -254,3 +254,11 @@ def test_saved_form_does_not_hide_a_change_that_followed_at_once(monkeypatch):
     form = send(Form(), LIMIT="5")
     saved(form)
     assert send(form).errors == {"LIMIT": CHANGED_TO_20}
+
+
+def test_form_without_a_comment_field_takes_the_reason_from_save(declare, admin_user):
+    declare(FEE=Setting(1, approval=True))
+    form = send(form_of("FEE")(), FEE="2")
+    form.fields.pop("comment", None)
+    with pytest.raises(AwaitingApprovalError):
+        form.save(user=admin_user, comment="Costs rose")

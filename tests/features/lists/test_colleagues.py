@@ -7,6 +7,7 @@ import pytest
 
 from raft_config import Conditional, Setting, approvals, config, rollouts
 from raft_config.admin.forms.merging import with_both_additions
+from raft_config.approvals.requests import differences_when_filed
 from raft_config.writing.planning.plan import ChangePlan
 from tests.app.admin.conftest import LIST, SCHEDULES, changed, text_of
 from tests.app.approvals.conftest import filed
@@ -290,3 +291,27 @@ def test_difference_marks_whole_names(editor, name, old, new):
     review = editor.send(page(name), 200, _preview="1", **typed)
     marked = re.findall("<(del|ins)>(.*?)</", review.text.replace("&quot;", ""))
     assert set(marked) == {("del", old), ("ins", new)}
+
+
+def test_request_for_later_is_not_compared_with_the_value_of_its_day(deploy, editor):
+    deploy(BETA=segment(approval=True))
+    filed(config.set, "BETA", ["ann"])
+    filed(config.set, "BETA", ["ben"], apply_at=in_days(1))
+    for_now, for_later = sorted(approvals.open_requests(), key=lambda request: request.number)
+    assert [difference.name for difference in differences_when_filed(for_now)] == ["BETA"]
+    assert differences_when_filed(for_later) == []
+
+
+def test_preview_of_a_list_names_its_flags(editor):
+    config.CHAT = on_for("user listed in BETA")
+    form = changed(editor.form(page("BETA")), value__BETA="ann")
+    preview = editor.post(page("BETA"), form | {"_effect": "1"}, 200)
+    assert "This also changes who gets what in CHAT" in preview.text
+
+
+def test_unreadable_list_of_a_colleague_is_not_merged(deploy, editor):
+    form = editor.form(page("IDS"))
+    deploy(IDS=Setting(""))
+    config.IDS = "of another release"
+    deploy()
+    assert BOTH not in editor.post(page("IDS"), changed(form, value__IDS="7"), 409).text

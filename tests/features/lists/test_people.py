@@ -13,6 +13,8 @@ from django.urls import ResolverMatch
 
 from raft_config import Setting, config, rollouts
 from raft_config.admin import renames
+from raft_config.admin.forms.visitor import VisitorForm
+from raft_config.exceptions import InvalidCommandError
 from raft_config.middleware import settings_for_visitor
 from tests.app.admin.conftest import LIST, text_of
 from tests.app.api.conftest import Api
@@ -168,3 +170,11 @@ def test_only_a_list_of_users_has_an_input_that_finds_them(editor):
         markup = editor.get(url).text
         assert re.findall('data-raft-adds-to="(.*?)"', markup) == ["id_value-BETA"]
         assert "user_search.js" in markup
+
+
+def test_address_of_an_account_without_a_name_is_not_taken_for_an_anonymous_visitor(editor):
+    User.objects.create(username="", email="x@example.com")
+    form = VisitorForm({"user": "x@example.com"})
+    assert form.is_valid()
+    with pytest.raises(InvalidCommandError, match="There is no user"):
+        form.visitor(User.objects.get(username="ada"))
