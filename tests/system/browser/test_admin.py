@@ -211,7 +211,7 @@ def test_typing_searches_beyond_the_rows_of_the_page(person):
     ada.type(SHOP_NAME=fresh("Found"))
     ada.press("Save")
     assert "Saved: SHOP_NAME " in ada.text()
-    assert "1 of 11" in ada.text()
+    assert "1 of 14" in ada.text()
 
 
 def test_bar_says_what_will_happen(person):
