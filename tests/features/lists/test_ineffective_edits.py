@@ -3,8 +3,9 @@
 import pytest
 from django.contrib.auth.models import User
 
-from raft_config import Setting, config
+from raft_config import Conditional, Setting, config
 from raft_config.exceptions import InvalidCommandError
+from raft_config.writing.planning.list_items import plan_items
 from raft_config.writing.planning.plan import ChangePlan
 from tests.app.admin.conftest import changed, text_of
 from tests.app.forms.conftest import form_of, send
@@ -103,3 +104,9 @@ def test_conflict_in_a_settings_form_names_the_edit_of_the_colleague():
     config.BETA = ["ann", "ada"]
     (error,) = send(tab, BETA="ann\nben\ncyd").errors["BETA"]
     assert "Added: ada. Removed: ben. Make the same edit here" in error
+
+
+def test_hidden_list_that_only_keeps_people_out_does_not_block_a_removal():
+    config.CHAT = Conditional(False, {"user listed in BLOCKED": False, "user is ann": True})
+    reader = User.objects.get(username="cyd")
+    assert not plan_items("CHAT", ["ann"], "user", adds=False, reader=reader).is_empty
