@@ -52,7 +52,7 @@ def list_consequences(
 def _duplicate_warnings(
     before: SettingState, after: SettingState, wording: Wording
 ) -> Iterator[str]:
-    """Pasted batches overlap. Whoever then deletes one line believes that the customer is gone."""
+    """Warn of duplicates: deleting one of two equal lines leaves the customer in the list."""
     old_counts = Counter(NamedList(before.value).texts)
     new_counts = Counter(NamedList(after.value).texts)
     name = wording.name(after.name)
