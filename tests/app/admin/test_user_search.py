@@ -2,7 +2,7 @@
 
 import pytest
 from django.contrib import admin
-from django.contrib.auth.models import Group, User
+from django.contrib.auth.models import AbstractUser, Group, User
 
 from .conftest import LIMIT, LIST
 
@@ -62,3 +62,26 @@ def test_only_those_who_can_search_the_list_of_users_get_suggestions(
 def test_inactive_account_is_marked(editor, user_admin):
     user_admin.model.objects.create(username="gone", is_active=False)
     assert found(editor, "gon") == [["gone", "gone · inactive account"]]
+
+
+def test_account_without_a_name_is_not_suggested(editor, user_admin):
+    User.objects.create(username="", last_name="Rossi")
+    assert [name for name, _label in found(editor, "rossi")] == ["ann"]
+
+
+def test_user_model_needs_neither_a_full_name_nor_an_address(editor, user_admin, monkeypatch):
+    monkeypatch.delattr(AbstractUser, "get_full_name")
+    monkeypatch.setattr(User, "EMAIL_FIELD", "missing")
+    assert found(editor, "rossi") == [["ann", "ann"]]
+
+
+def test_admin_without_a_list_of_users_suggests_nobody(editor, user_admin, monkeypatch):
+    editor.get(LIMIT)  # loads the URLs, which other tests need whole
+    monkeypatch.delitem(admin.site._registry, User)
+    assert "user_search.js" not in editor.get(LIMIT).text
+
+
+def test_open_list_of_users_does_not_replace_the_permission(staff, user_admin, monkeypatch):
+    monkeypatch.setattr(user_admin, "has_view_permission", lambda *_: True)
+    refusal = staff("change_storedvalue").post(USERS, {"search": "north"}, 403)
+    assert "Rossi" not in refusal.text

@@ -8,7 +8,7 @@ import pytest
 from constance import codecs
 from django.core.management.base import CommandError
 from django.core.validators import MaxValueValidator
-from django.db import connection, transaction
+from django.db import connection, connections, transaction
 from django.test.utils import CaptureQueriesContext
 from django.utils.translation import gettext_lazy
 
@@ -107,6 +107,15 @@ def test_empty_table_does_not_hide_one_in_another_database(old_table, second_dat
     config.OPEN = True
     assert "import_constance --database second --overwrite" in "".join(end_of_migrate("second"))
     assert config.MAX_ITEMS == 30
+
+
+def test_import_that_finds_nothing_points_to_the_other_database(
+    old_table, second_database, monkeypatch
+):
+    monkeypatch.setitem(connections.settings, "second", connections["second"].settings_dict)
+    assert by_hand().error.endswith("If another one has them, add --database ALIAS.")
+    refusal = by_hand("--database", second_database).error
+    assert refusal == "The database second has no values of constance."
 
 
 def test_unknown_database_is_refused(old_table):

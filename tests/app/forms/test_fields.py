@@ -204,3 +204,19 @@ def test_editor_keeps_its_script():
 def test_input_that_a_template_builds_itself_is_not_required():
     (widget,) = form_of("LIMIT")()["LIMIT"].subwidgets
     assert "required" not in widget.data["attrs"]
+
+
+def test_class_can_order_the_fields_and_declare_the_comment(declare):
+    declare(LIMIT=Setting(10, review=True))
+    form = form_of("LIMIT", comment=forms.CharField(label="Ticket"), field_order=["comment"])()
+    assert [field.label for field in form.visible_fields()] == ["Ticket", "LIMIT"]
+
+
+def test_plain_dict_as_data_unticks_a_checkbox_and_keeps_a_file():
+    config.update(upload())
+    assert saved(form_of("OPEN", "TERMS")({})) == ["OPEN"]
+    assert config.OPEN is False
+
+
+def test_form_that_was_not_sent_has_no_edits():
+    assert form_of("OPEN")().changed_data == []

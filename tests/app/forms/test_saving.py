@@ -262,3 +262,17 @@ def test_form_without_a_comment_field_takes_the_reason_from_save(declare, admin_
     form.fields.pop("comment", None)
     with pytest.raises(AwaitingApprovalError):
         form.save(user=admin_user, comment="Costs rose")
+
+
+def test_clean_is_not_asked_about_half_of_an_edit():
+    form = send(form_of("LIMIT", "MOST")(), LIMIT="150", MOST="2oo")
+    assert list(form.errors) == ["MOST"]
+
+
+@pytest.mark.parametrize(("earlier", "theirs"), [({"a": 1}, [1]), ([1], {"a": 1})])
+def test_conflict_lists_items_only_between_two_lists(declare, earlier, theirs):
+    declare(DATA=Setting(earlier, type="json"))
+    tab = form_of("DATA")()
+    config.set("DATA", theirs)
+    (error,) = send(tab, DATA="[2]").errors["DATA"]
+    assert error.startswith("Somebody else has changed this to")

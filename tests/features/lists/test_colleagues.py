@@ -5,9 +5,10 @@ import re
 
 import pytest
 
-from raft_config import Conditional, Setting, approvals, config, rollouts
+from raft_config import Conditional, Setting, approvals, config, proposals, rollouts
 from raft_config.admin.forms.merging import with_both_additions
 from raft_config.approvals.requests import differences_when_filed
+from raft_config.schema.strict_json import StoredCondition
 from raft_config.writing.planning.plan import ChangePlan
 from tests.app.admin.conftest import LIST, SCHEDULES, changed, text_of
 from tests.app.approvals.conftest import filed
@@ -47,6 +48,29 @@ BOTH = 'value="both"'
 )
 def test_only_additions_are_merged(before, theirs, yours, merged):
     assert with_both_additions(before, theirs, yours) == merged
+
+
+def test_merging_keeps_the_other_clauses_of_a_rule():
+    rule = "user is a and staff"
+    theirs = on_for(rule, "user is b")
+    yours = on_for(rule, "user is c")
+    assert with_both_additions(on_for(rule), theirs, yours) == on_for(rule, "user is one of b, c")
+
+
+@pytest.mark.parametrize(("text", "unknown_fields"), [("user is a", [1]), ("user ~~ a", [])])
+def test_rules_of_a_later_release_are_not_merged(text, unknown_fields):
+    rule = StoredCondition(text)
+    rule.unknown_fields = unknown_fields
+    theirs = on_for(rule, "org is b")
+    yours = on_for(rule, "org is c")
+    assert with_both_additions(on_for(rule), theirs, yours) is None
+
+
+def test_both_is_not_offered_for_a_secret(deploy, editor):
+    deploy(KEYS=Setting([], type=list[str], secret=True))
+    form = editor.form(page("KEYS"))
+    config.KEYS = ["theirs"]
+    assert BOTH not in editor.post(page("KEYS"), changed(form, value__KEYS="yours"), 409).text
 
 
 def test_both_items_are_kept_and_a_double_click_saves_once(editor):
@@ -315,3 +339,17 @@ def test_unreadable_list_of_a_colleague_is_not_merged(deploy, editor):
     config.IDS = "of another release"
     deploy()
     assert BOTH not in editor.post(page("IDS"), changed(form, value__IDS="7"), 409).text
+
+
+@pytest.mark.parametrize("kind", ["cancellation", "switch"])
+def test_request_without_a_new_value_has_no_difference_of_its_day(deploy, editor, kind):
+    deploy(CHAT=Setting(False, approval=True))
+    with approvals.without_approval("A test"):
+        config.CHAT = True
+        scheduled = config.set("CHAT", False, apply_at=in_days(1))
+        config.switch_off("CHAT")
+    if kind == "switch":
+        number = filed(config.resume, "CHAT")
+    else:
+        number = filed(proposals.cancel_schedule, scheduled)
+    assert differences_when_filed(approvals.find_request(number)) == []

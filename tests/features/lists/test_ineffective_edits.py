@@ -110,3 +110,15 @@ def test_hidden_list_that_only_keeps_people_out_does_not_block_a_removal():
     config.CHAT = Conditional(False, {"user listed in BLOCKED": False, "user is ann": True})
     reader = User.objects.get(username="cyd")
     assert not plan_items("CHAT", ["ann"], "user", adds=False, reader=reader).is_empty
+
+
+def test_edit_of_a_list_does_not_name_the_flags_of_another_list():
+    config.update({"CHAT": FOR_BETA, "CART": on_for("user listed in BLOCKED")})
+    (consequence,) = ChangePlan({"BETA": ["ann"]}).effects().consequences
+    assert consequence.text == "This also changes who gets what in CHAT, whose rules name BETA."
+
+
+def test_flag_that_is_no_longer_declared_does_not_count(deploy):
+    config.CHAT = FOR_BETA
+    deploy(CHAT=None)
+    assert not ChangePlan({"BETA": ["nobody"]}).effects().consequences

@@ -11,7 +11,7 @@ from django.http import HttpResponse
 from django.test.utils import CaptureQueriesContext, isolate_apps
 from django.urls import ResolverMatch
 
-from raft_config import Setting, config, rollouts
+from raft_config import Conditional, Setting, config, rollouts
 from raft_config.admin import renames
 from raft_config.admin.forms.visitor import VisitorForm
 from raft_config.exceptions import InvalidCommandError
@@ -94,6 +94,33 @@ def test_warning_does_not_reveal_who_is_in_a_hidden_list():
     assert delete(eve, "ben") == [warning.replace("“ann”", "“ben”")]
 
 
+def test_warning_does_not_reveal_who_is_in_a_list_that_became_secret(deploy, editor):
+    config.update({"BETA": ["ann"], "CHAT": FOR_BETA})
+    deploy(BETA=Setting([], type=list[str], secret=True))
+    (warning,) = delete(editor, "ann")
+    assert warning.startswith("Live settings that you may not view")
+
+
+def test_login_and_a_new_group_in_the_admin_are_not_checked(editor, client, monkeypatch):
+    checked = []
+    monkeypatch.setattr(renames, "note_save", lambda *arguments: checked.append(arguments))
+    User.objects.create_user("kim", password="sesame", is_staff=True)
+    client.post("/admin/login/", {"username": "kim", "password": "sesame"})
+    editor.post("/admin/auth/group/add/", {"name": "Jury"})
+    assert User.objects.get(username="kim").last_login
+    assert Group.objects.get().name == "Jury"
+    assert checked == []
+
+
+def test_save_in_a_middleware_logs_no_error(panel, rf, caplog):
+    def middleware(_request):
+        panel.save()
+        return HttpResponse()
+
+    settings_for_visitor(middleware)(rf.get("/"))
+    assert "Cannot check" not in caplog.text
+
+
 @isolate_apps("django.contrib.auth")
 def test_proxy_that_saves_only_the_name_is_noticed(editor, panel, monkeypatch):
     class Team(Group):
@@ -162,6 +189,30 @@ def test_reason_says_whether_a_user_is_in_a_visible_list(editor):
     assert "BLOCKED: ann is listed" in answer
     answer = text_of(colleague("view_group_flags").post(f"{LIST}lookup/", {"user": "ann"}, 200))
     assert answer.count(": it depends on a list that you may not view") == 2
+
+
+def test_reason_for_another_attribute_gives_its_value_and_counts_no_users(editor):
+    config.CHAT = on_for("org listed in BETA", "org is a, b, c, d", "user ends with a, b, c, d")
+    answer = text_of(editor.post(f"{LIST}lookup/", {"user": "ann", "known": "org=x"}, 200))
+    assert answer.count(": the org is x") == 2
+    assert ": the user is ann" in answer
+    assert "named users" not in answer
+
+
+def test_only_a_flag_looks_switched_on_in_the_answer(editor):
+    config.LIMIT = Conditional(10, {"user is ann": 1})
+    answer = editor.post(f"{LIST}lookup/", {"user": "ann"}, 200)
+    assert "LIMIT 1" in text_of(answer)
+    assert "raft-state" not in answer.text
+
+
+def test_reader_who_cannot_edit_a_list_gets_no_input_that_finds_users():
+    config.CHAT = FOR_BETA
+    eve = colleague("view_storedvalue")
+    User.objects.get(username="eve").user_permissions.add(
+        Permission.objects.get(codename="view_user")
+    )
+    assert "data-raft-adds-to" not in eve.get(page("BETA")).text
 
 
 def test_only_a_list_of_users_has_an_input_that_finds_them(editor):

@@ -157,6 +157,23 @@ def test_neither_form_holds_without_a_list(deploy, caplog, declaration):
     assert caplog.text.count("There is no list 'BLOCKED'") == 1
 
 
+def test_text_that_looks_like_a_stored_list_is_not_one(deploy):
+    config.update({"BLOCKED": ["ann"], "CHAT": FOR_BETA})
+    deploy(BETA=Setting(latest().stored_value("BLOCKED").text))
+    assert who_has("CHAT") == []
+
+
+def test_unrelated_change_does_not_lose_the_items_of_a_list_that_is_switched_off(deploy):
+    deploy(BETA=Setting([], type=list[str]))
+    config.BETA = Conditional(["ann"], {"staff": ["ben"]})
+    config.switch_off("BETA")
+    deploy()
+    assert config.is_switched_off("BETA")
+    config.LIMIT = 11
+    assert config.is_switched_off("BETA")
+    assert config.base_value("BETA") == ["ann"]
+
+
 def test_rule_that_was_not_given_its_list_is_no_silent_mismatch():
     with pytest.raises(LookupError, match="BLOCKED"):
         UNLESS_BLOCKED.case_for(Visitor(user="ann"), "")

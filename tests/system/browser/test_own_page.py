@@ -15,20 +15,31 @@ STYLES = {
     "plain": "{{ form }}",
     "by hand": "{% for field in form.visible_fields %}{{ field.as_field_group }}{% endfor %}",
     "crispy": "{% load crispy_forms_tags %}{{ form|crispy }}",
+    "crispy layout": "{% load crispy_forms_tags %}{% crispy form %}{{ form.shown_input }}",
 }
+
+
+def helper_with_layout(form):
+    helper = pytest.importorskip("crispy_forms.helper").FormHelper()
+    layout = pytest.importorskip("crispy_forms.layout")
+    helper.layout = layout.Layout(layout.Fieldset("Shop", *form.Meta.fields))
+    helper.form_tag = False
+    return helper
 
 
 @pytest.fixture(params=STYLES)
 def open_page(request, site, shop, visit, settings):
-    if request.param == "crispy":
+    if request.param.startswith("crispy"):
         pytest.importorskip("crispy_bootstrap5")
         settings.INSTALLED_APPS = [*settings.INSTALLED_APPS, "crispy_forms", "crispy_bootstrap5"]
+        settings.CRISPY_ALLOWED_TEMPLATE_PACKS = ["bootstrap5"]
         settings.CRISPY_TEMPLATE_PACK = "bootstrap5"
     html = TEMPLATE.replace("{{ form }}", STYLES[request.param])
     (folder,) = settings.TEMPLATES[0]["DIRS"]
     (folder / "shop/settings.html").write_text(html)
 
     def open_page(form_class):
+        form_class.helper = property(helper_with_layout)
         shop.ShopSettingsView.form_class = form_class
         person = visit()
         person.page.goto(f"{site.url('a')}settings/")
