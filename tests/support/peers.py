@@ -132,7 +132,12 @@ class Peers:
         self._require_up(receiver_id)
         if name == "describe":
             return {**facts(receiver_id), **self.facts.get(receiver_id, {})}
-        return self.answers[name](**payload)
+        try:
+            return self.answers[name](**payload)
+        finally:
+            # A real transport makes no query, so the app closes no connection in its thread.
+            if threading.current_thread().name == "raft-query":
+                connections.close_all()
 
     def identify(self, base_url):
         return self.found[base_url]
