@@ -167,7 +167,7 @@ def check_promises(site, kind, fault):
     assert len(warned) == len({*warned}), container.log()
     assert bool(warned) == (fault in OUTAGES), container.log()
     eventually(lambda: sales(container) and not still_failing(container))
-    assert "Traceback" not in container.log()
+    assert "Traceback" not in container.log(), container.log()
 
 
 def is_heard_by_all(site, container):
