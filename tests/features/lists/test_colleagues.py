@@ -1,9 +1,11 @@
 """No other change undoes an edit of names in silence."""
 
+import datetime as dt
 import html
 import re
 
 import pytest
+from django.utils import timezone
 
 from raft_config import Conditional, Setting, approvals, config, proposals, rollouts
 from raft_config.admin.forms.merging import with_both_additions
@@ -183,6 +185,7 @@ def undone(name, value):
             "It brings back “ann”. It drops “ann” (rule value: off).",
         ),
         ("BETA", ["ann"], [], ["ann", "ben"], ""),
+        ("CHAT", False, on_for("staff"), on_for("user is ben"), "It drops “ben”."),
         ("CHAT", False, Conditional(True, {"user is ben": False}), on_for("user is ann"), ""),
         (
             "LIMIT",
@@ -224,6 +227,36 @@ def test_temporary_edit_is_not_compared_with_changes_after_its_end(caplog):
     config.BETA = ["ann"]
     config.set("BETA", ["ann", "cyd"], apply_at=in_days(3))
     config.set("BETA", ["ben"], expires_at=in_days(1))
+    assert "this edit" not in caplog.text
+
+
+def test_temporary_edit_is_compared_with_changes_before_its_end(caplog):
+    config.BETA = ["ann"]
+    config.set("BETA", ["ann", "cyd"], apply_at=in_days(1), expires_at=in_days(2))
+    config.set("BETA", ["ben"], expires_at=in_days(3))
+    assert "It brings back “ann”" in caplog.text
+
+
+def test_warning_gives_the_time_of_the_scheduled_change(caplog):
+    summer = dt.datetime(timezone.now().year + 1, 7, 1, 12, tzinfo=dt.timezone.utc)
+    config.set("BETA", ["cyd"], apply_at=summer)
+    config.BETA = ["ben"]
+    assert re.search(rf"{summer.year}[^)]*\) does not have this edit", caplog.text)
+
+
+def test_end_of_a_temporary_value_gets_no_link_to_edit_it():
+    config.BETA = ["ann", "ben"]
+    end = timezone.now() + dt.timedelta(days=1)
+    config.set("BETA", ["ann", "ben", "cyd"], expires_at=end)
+    consequences = ChangePlan({"BETA": ["ann"]}, expires_at=end).effects().consequences
+    (warning,) = [each for each in consequences if each.kind == "edit_undone"]
+    assert warning.later_schedule_id == 0
+
+
+def test_start_of_a_rollout_is_no_edit_of_names(caplog):
+    config.set("CHAT", on_for("staff"), apply_at=in_days(3))
+    rollouts.start("CHAT", True, [("user is ben", "1h")])
+    assert who_has("CHAT") == ["ben"]
     assert "this edit" not in caplog.text
 
 

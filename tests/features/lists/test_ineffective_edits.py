@@ -7,7 +7,7 @@ from raft_config import Conditional, Setting, config
 from raft_config.exceptions import InvalidCommandError
 from raft_config.writing.planning.list_items import plan_items
 from raft_config.writing.planning.plan import ChangePlan
-from tests.app.admin.conftest import changed, text_of
+from tests.app.admin.conftest import LIST, changed, text_of
 from tests.app.forms.conftest import form_of, send
 
 from .conftest import FOR_BETA, on_for, page
@@ -116,6 +116,23 @@ def test_edit_of_a_list_does_not_name_the_flags_of_another_list():
     config.update({"CHAT": FOR_BETA, "CART": on_for("user listed in BLOCKED")})
     (consequence,) = ChangePlan({"BETA": ["ann"]}).effects().consequences
     assert consequence.text == "This also changes who gets what in CHAT, whose rules name BETA."
+
+
+def test_list_of_organisations_is_not_compared_with_the_users():
+    config.update({"CHAT": FOR_BETA, "CART": on_for("org listed in BLOCKED")})
+    assert warnings_of(BLOCKED=["acme"]) == []
+
+
+def test_list_that_stays_the_same_changes_no_flag():
+    config.update({"BETA": ["ann"], "CHAT": FOR_BETA})
+    assert not ChangePlan({"BETA": ["ann"]}).effects().consequences
+
+
+def test_name_can_leave_a_flag_whose_list_is_missing(deploy, editor):
+    config.CHAT = FOR_BETA_AND_ANN
+    deploy(BETA=None)
+    assert not any("still in the list" in text for text in warnings_of(CHAT=FOR_BETA))
+    assert "CHAT" in editor.text(LIST)
 
 
 def test_flag_that_is_no_longer_declared_does_not_count(deploy):

@@ -244,6 +244,43 @@ def test_list_of_a_scheduled_rule_counts():
         remove_from_flag("CHAT", "user", "ann")
 
 
+@pytest.mark.parametrize(
+    "rule", ["org listed in BETA", "user listed in BETA and staff", "user starts with b"]
+)
+def test_rule_that_need_not_hold_does_not_block_a_removal(rule):
+    config.update({"BETA": ["ann"], "CHAT": on_for("user is ann", rule)})
+    assert remove_from_flag("CHAT", "user", "ann")
+    assert "ann" not in who_has("CHAT")
+
+
+def test_scheduled_rule_does_not_reveal_who_is_in_a_hidden_list():
+    config.BETA = ["ann"]
+    config.set("CHAT", FOR_BETA, apply_at=in_days(1))
+    api = Api(colleague("change_group_flags").client)
+    listed = api.post("CHAT/items/", {"items": ["ann"], "attribute": "user"})
+    other = api.post("CHAT/items/", {"items": ["ben"], "attribute": "user"})
+    assert "would undo" in listed.text
+    assert listed.data == other.data
+
+
+def test_names_of_a_secret_flag_cannot_be_edited(deploy):
+    deploy(CHAT=Setting(False, secret=True))
+    assert "CHAT is secret" in run("add", "CHAT", "ann", "--attribute=user").error
+
+
+def test_removal_of_an_unknown_user_has_nothing_to_do():
+    config.update({"BETA": ["ann"], "CHAT": FOR_BETA})
+    assert config.remove_items("BETA", "nobody") is False
+
+
+def test_removal_from_a_temporary_value_is_refused_although_its_end_removes_it_too():
+    config.update({"BETA": ["ann"], "CHAT": on_for("user is ann")}, expires_at=in_days(1))
+    with pytest.raises(InvalidCommandError, match="temporary"):
+        config.remove_items("BETA", "ann")
+    with pytest.raises(InvalidCommandError, match="temporary"):
+        remove_from_flag("CHAT", "user", "ann")
+
+
 def test_scheduled_end_of_the_beta_lets_testers_join_until_then():
     config.set("BETA", [], apply_at=in_days(30))
     assert "Another scheduled change sets BETA" in run("add", "BETA", "ann").out
