@@ -244,11 +244,11 @@ def test_warning_gives_the_time_of_the_scheduled_change(caplog):
     assert re.search(rf"{summer.year}[^)]*\) does not have this edit", caplog.text)
 
 
-def test_end_of_a_temporary_value_gets_no_link_to_edit_it():
-    config.BETA = ["ann", "ben"]
-    end = timezone.now() + dt.timedelta(days=1)
-    config.set("BETA", ["ann", "ben", "cyd"], expires_at=end)
-    consequences = ChangePlan({"BETA": ["ann"]}, expires_at=end).effects().consequences
+def test_scheduled_rollout_gets_no_link_to_edit_it():
+    config.CHAT = on_for("user is ann, ben")
+    tomorrow = timezone.now() + dt.timedelta(days=1)
+    rollouts.start("CHAT", True, [("staff", "1h")], apply_at=tomorrow)
+    consequences = ChangePlan({"CHAT": on_for("user is ann")}).effects().consequences
     (warning,) = [each for each in consequences if each.kind == "edit_undone"]
     assert warning.later_schedule_id == 0
 

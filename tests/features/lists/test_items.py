@@ -244,9 +244,15 @@ def test_list_of_a_scheduled_rule_counts():
         remove_from_flag("CHAT", "user", "ann")
 
 
-@pytest.mark.parametrize(
-    "rule", ["org listed in BETA", "user listed in BETA and staff", "user starts with b"]
-)
+def test_rule_with_another_comparison_does_not_hide_the_list_after_it():
+    config.BETA = ["ann"]
+    rules = {"user does not start with a": False, "user listed in BETA": True}
+    config.CHAT = Conditional(False, rules)
+    with pytest.raises(InvalidCommandError, match="in the list BETA"):
+        remove_from_flag("CHAT", "user", "ann")
+
+
+@pytest.mark.parametrize("rule", ["org listed in BETA", "user listed in BETA and staff"])
 def test_rule_that_need_not_hold_does_not_block_a_removal(rule):
     config.update({"BETA": ["ann"], "CHAT": on_for("user is ann", rule)})
     assert remove_from_flag("CHAT", "user", "ann")
@@ -265,7 +271,7 @@ def test_scheduled_rule_does_not_reveal_who_is_in_a_hidden_list():
 
 def test_names_of_a_secret_flag_cannot_be_edited(deploy):
     deploy(CHAT=Setting(False, secret=True))
-    assert "CHAT is secret" in run("add", "CHAT", "ann", "--attribute=user").error
+    assert "set as a whole" in run("add", "CHAT", "ann", "--attribute=user").error
 
 
 def test_removal_of_an_unknown_user_has_nothing_to_do():
