@@ -119,7 +119,7 @@ OUTAGES = {restart, silent_database}
 TIMES = {
     long_idle_time: {"poll_connection.UNUSED_SECONDS": 2},
     slow_connect: {"refresher.WAIT_SECONDS": 2, "poller.CONNECT_WAIT_SECONDS": 60},
-    silent_database: {"refresher.WAIT_SECONDS": 2},
+    silent_database: {"refresher.WAIT_SECONDS": 2, "queries.THREAD_SECONDS": 60},
     other_server: {"poll_connection.RENEW_SECONDS": 2},
 }
 """Other than in the package, to spare a fault a minute, or a loaded machine a false alarm."""
