@@ -7,7 +7,8 @@ nodes have to agree on cannot take part in a rollback.
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from functools import partial
 from http import HTTPStatus
 from typing import Any, Final, NamedTuple
@@ -15,6 +16,7 @@ from urllib.parse import quote, urlencode
 
 import django
 from django.apps import apps
+from django.contrib.admin import AdminSite
 from django.core.exceptions import PermissionDenied
 from django.db import Error as DatabaseFailure
 from django.http import HttpRequest, HttpResponse, HttpResponseBase, QueryDict
@@ -33,6 +35,7 @@ from ..exceptions import RaftConfigError
 from ..forms.media import media_html
 from ..health import log_quietly
 from ..live.tracebacks import hides_secrets
+from ..live.visible_accounts import limited_to
 from ..models import Change, Node, ScheduledChange, StoredValue
 from ..schema import declared
 from ..schema.masking import revealing_unknown
@@ -45,6 +48,7 @@ from .csrf import Continuation, csrf_refusal, lacks_only_token, renew_token
 from .index import CLUSTER_PAGE_NAME, ReadOnlyAdmin, Request
 from .large_forms import limits_for_script, read_form
 from .problems import PageError, PageProblem, with_lost_files_advice
+from .shown_accounts import shown_accounts
 from .unanswered_saves import UNANSWERED, cluster_problem, has_unanswered_save, show_notices
 from .user_search import searchable_user_admin
 
@@ -78,12 +82,12 @@ class PageResponse(TemplateResponse):
 
     after_failure: Callable[[DatabaseFailure], PageResponse] | None = None
     """Builds the page to send instead if a query fails while the template is rendered."""
+    admin_site: AdminSite
 
     @hides_secrets
     def render(self) -> Any:
-        user = self._request.user
         try:
-            with revealing_unknown(is_allowed=permissions.changes_all(user)):
+            with _as_reader(self.admin_site, self._request):
                 return super().render()
         except DatabaseFailure as error:
             if self.after_failure is None:
@@ -148,7 +152,7 @@ class PageAdmin:
 
     def _run(self, request: HttpRequest, view: View, captured: dict[str, Any]) -> HttpResponseBase:
         try:
-            with revealing_unknown(is_allowed=permissions.changes_all(request.user)):
+            with _as_reader(self.admin_site, request):
                 return _call_view(request, view, captured)
         except PermissionDenied:
             problem = problems.FORBIDDEN
@@ -261,7 +265,9 @@ class PageAdmin:
             "and_list": f"&{urlencode({'list': query})}" if query else "",
         }
         path = f"raft_config/admin/{template}.html"
-        return PageResponse(request, path, {**layout, **context}, status=status)
+        response = PageResponse(request, path, {**layout, **context}, status=status)
+        response.admin_site = self.admin_site
+        return response
 
     def _can_search_users(self, request: HttpRequest) -> bool:
         return bool(self.entry(StoredValue) and searchable_user_admin(self.admin_site, request))
@@ -328,6 +334,16 @@ class PageAdmin:
         if request.path != list_url or request.POST:
             breadcrumbs.append((list_url, capfirst(str(self.opts.verbose_name_plural))))
         return breadcrumbs
+
+
+@contextmanager
+def _as_reader(site: AdminSite, request: HttpRequest) -> Iterator[None]:
+    """Reveal only the values and the accounts that the request's user may see."""
+    with (
+        revealing_unknown(is_allowed=permissions.changes_all(request.user)),
+        limited_to(partial(shown_accounts, site, request)),
+    ):
+        yield
 
 
 def _carried_fields(

@@ -16,6 +16,7 @@ from django.http import HttpRequest, JsonResponse
 from django.utils.translation import gettext as _
 
 from .. import permissions
+from .shown_accounts import shows_page_of
 
 MAX_USERS: Final = 20
 
@@ -44,7 +45,12 @@ def suggest_users(site: AdminSite, request: HttpRequest) -> JsonResponse:
     if user_admin is None:
         raise PermissionDenied
     users = _search(user_admin, request, form.cleaned_data["search"])
-    return JsonResponse({"users": [(str(user.get_username()), _label(user)) for user in users]})
+    suggestions = []
+    for user in users:
+        username = str(user.get_username())
+        may_open = shows_page_of(user, user_admin, request)
+        suggestions.append((username, _label(user) if may_open else username))
+    return JsonResponse({"users": suggestions})
 
 
 def _search(user_admin: Any, request: HttpRequest, typed: str) -> list[Any]:

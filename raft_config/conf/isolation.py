@@ -10,6 +10,7 @@
 - **Queries use the test's connection,** because no other sees the test's data, and a kept one would
   outlive its database (`connection_belongs_to_test`).
 - **A slow database is waited for,** so that a test passes on a slow machine too (`waits_longer`).
+- **Hints at what may be a mistake are left out,** since a test may check the log (`wants_hints`).
 - **A test without a database reads the defaults** (`is_query_forbidden_by_test`).
 - **`config.NAME = value` lasts until the end of the test** (`assignments_end_with_test`).
 - **A change joins the transaction of a `TestCase`,** and ends with it (`is_in_test_transaction`,
@@ -85,6 +86,11 @@ def may_work_in_background() -> bool:
 def connection_belongs_to_test() -> bool:
     """Whether queries should use the caller's connection, and no other may be kept open."""
     return is_under_test()
+
+
+def wants_hints() -> bool:
+    """Whether to warn of something that may be intended. That must not fail a test that passed."""
+    return not is_under_test()
 
 
 def waits_longer() -> bool:

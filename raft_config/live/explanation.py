@@ -11,7 +11,6 @@ from typing import Any, Final, NamedTuple
 
 from django.utils.translation import gettext as _
 
-from .. import permissions
 from ..exceptions import InvalidCommandError, noop
 from ..schema import MASK, Conditional, Setting, declared, display, own
 from ..schema.conditions.conditional import ALL, FLAGS, NODE, Clause, Condition, parse_condition
@@ -24,6 +23,7 @@ from .cache import state
 from .pins import current, pinned
 from .reader import Reader
 from .segment_uses import is_visible, no_such_list
+from .visible_accounts import accounts_for
 from .visitors import Visitor, current_visitor, for_everybody, is_node_built_in
 
 logger = logging.getLogger("raft_config")
@@ -331,18 +331,20 @@ def _assumptions(conditional: Conditional, visitor: Visitor) -> Iterator[str]:
 def find_user(username: str, reader: Any = None) -> Any:
     """Return the user with this username, or None if there is none.
 
-    If the project has no user model, or `reader` is not allowed to see other users, no lookup is
-    made and the username is returned.
+    The username itself is returned if the project has no user model, or if `reader` may not see
+    that account. To a reader who may see only some, a missing account looks like a hidden one.
     """
     users = user_model()
     if users is None:
         return username
-    if reader is not None and not permissions.sees_users(reader):
+    accounts = accounts_for(reader)
+    if not accounts.lists:
         return reader if username == reader.get_username() else username
     try:
-        return users._default_manager.get_by_natural_key(username)  # noqa: SLF001 -- Django's API
+        user = users._default_manager.get_by_natural_key(username)  # noqa: SLF001 -- Django's API
     except users.DoesNotExist:
-        return None
+        return None if accounts.is_complete else username
+    return user if accounts.may_open(user) else username
 
 
 def typed_attributes(known: Iterable[str]) -> dict[str, list[str]]:

@@ -1,10 +1,13 @@
 """Undocumented names of other libraries do what `compat` expects, and stand only there."""
 
 import ast
+import gc
 import importlib
 import signal
 import socket
+import subprocess
 import sys
+import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextvars import ContextVar, copy_context
 from pathlib import Path
@@ -14,8 +17,10 @@ import pytest
 import requests
 from asgiref.local import Local
 from celery.apps import worker as celery_worker
+from django.contrib.auth.models import Group, User
 from django.core.mail import EmailMessage
 from django.db import close_old_connections, connection
+from django.db.models import Count
 from django.db.utils import ConnectionHandler
 from django.utils.functional import SimpleLazyObject
 from rest_framework.request import Request
@@ -23,6 +28,8 @@ from rest_framework.request import Request
 from raft_config import compat
 from raft_config.schema import offline
 from raft_config.signals import config_changed
+
+from ..support.peers import PATIENCE_SECONDS
 
 DOCUMENTED = {"_meta", "_default_manager", "_base_manager", "_replace", "_asdict", "_fields"}
 WITHOUT_UNDERSCORE = {"close_at", "savepoint_ids", "needs_rollback", "receivers", "get_compiler"}
@@ -223,3 +230,58 @@ def test_celery_worker_ignores_that_it_cannot_print(monkeypatch):
     monkeypatch.delattr(celery_worker, "safe_say")
     compat.let_celery_stop_without_output()
     assert not hasattr(celery_worker, "safe_say")
+
+
+def test_rows_are_the_same_only_with_the_same_table_and_filter():
+    users = User.objects.all()
+    assert compat.has_same_rows(users, users.annotate(count=Count("groups")).order_by("email"))
+    assert compat.has_same_rows(users.filter(is_active=True), users.filter(is_active=True))
+    staff = users.filter(is_staff=True)
+    for other in (staff, users.none(), staff.union(staff), Group.objects.all()):
+        assert not compat.has_same_rows(users, other)
+        assert not compat.has_same_rows(other, users)
+
+
+@pytest.mark.parametrize("is_enabled", [True, False])
+def test_collector_is_paused_only_while_the_frames_are_read(monkeypatch, is_enabled):
+    states = []
+    current_frames = sys._current_frames
+    monkeypatch.setattr(compat, "_COLLECTOR_CAN_DEADLOCK", True)
+    monkeypatch.setattr(
+        sys, "_current_frames", lambda: states.append(gc.isenabled()) or current_frames()
+    )
+    set_enabled = {True: gc.enable, False: gc.disable}
+    restore = set_enabled[gc.isenabled()]
+    set_enabled[is_enabled]()
+    try:
+        assert compat.main_frame()
+        assert not compat.is_importing(threading.current_thread())
+        assert gc.isenabled() is is_enabled
+    finally:
+        restore()
+    assert states == [False, False]
+
+
+COLLECTING_WHILE_FRAMES_ARE_READ = """
+import gc, threading
+from raft_config import compat
+
+def read_frames(read):
+    return read()  # a new call, whose frame object Python 3.11 has yet to allocate
+
+for threshold in range(1, 30):
+    for read in (compat.main_frame, lambda: compat.is_importing(threading.main_thread())):
+        gc.collect()
+        gc.set_threshold(threshold)
+        garbage = [threading.local()]
+        garbage.append(garbage)
+        del garbage
+        read_frames(read)
+"""
+
+
+@pytest.mark.slow
+def test_collection_of_a_thread_local_does_not_freeze_the_process():
+    command = [sys.executable, "-c", COLLECTING_WHILE_FRAMES_ARE_READ]
+    ended = subprocess.run(command, timeout=PATIENCE_SECONDS, check=False)  # noqa: S603 - our own
+    assert ended.returncode == 0

@@ -11,7 +11,7 @@ from django.utils import translation
 
 from ...exceptions import CommandError
 from ...node.node import get_node
-from ...schema import declared
+from ...schema import declared, shorten
 from ...state_machine import Answer, Origin
 from ..building.command_builder import Author
 from ..forecasting.consequences import ConsequenceKind, Effects, muted_warnings
@@ -31,7 +31,8 @@ def write_from_python(
     outcome = write(make_plan, author, describe, may_wait=may_wait)
     for consequence in outcome.consequences:
         level = logging.WARNING if consequence.is_warning else logging.INFO
-        logger.log(level, "%s", consequence.text)
+        # The text may quote names, which must not begin a line of their own in the log.
+        logger.log(level, "%s", shorten(consequence.text, len(consequence.text)))
     if outcome.waiting:
         raise outcome.waiting
     return Answer(outcome.index)

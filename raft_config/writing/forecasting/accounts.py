@@ -1,6 +1,7 @@
 """Looks up users and groups by name. A site may have far too many to load them all.
 
-`kind` is the attribute that a rule tests: "user" or "group".
+`kind` is the attribute that a rule tests: "user" or "group". With a `reader`, only the users that
+they may see are found.
 """
 
 from __future__ import annotations
@@ -14,6 +15,7 @@ from django.apps import apps
 from django.core.exceptions import ValidationError
 
 from ...live.attributes import user_model
+from ...live.visible_accounts import accounts_for
 
 MAX_GROUPS: Final = 1000
 """With more groups, the admin has no menu of them, and their names are typed."""
@@ -27,31 +29,36 @@ def all_groups() -> list[str] | None:
     """The name of every group; None if there are more than `MAX_GROUPS`."""
     if not apps.is_installed("django.contrib.auth"):
         return []
-    groups, _field = _names_query("group")
-    names = list(groups[: MAX_GROUPS + 1])
+    names = list(_groups().values_list("name", flat=True)[: MAX_GROUPS + 1])
     return names if len(names) <= MAX_GROUPS else None
 
 
-def existing_names(kind: str, names: Iterable[str]) -> set[str]:
+def existing_names(kind: str, names: Iterable[str], reader: Any = None) -> set[str]:
     """Those of `names` that belong to a user, or to a group."""
-    query, field = _names_query(kind)
+    if kind == "user":
+        lists = accounts_for(reader).lists
+        field = user_model().USERNAME_FIELD
+    else:
+        lists = [_groups()]
+        field = "name"
     wanted = sorted(set(names))
     existing: list[Any] = []
     for start in range(0, len(wanted), _NAMES_PER_QUERY):
         batch = wanted[start : start + _NAMES_PER_QUERY]
-        with suppress(ValidationError, ValueError):  # the username field is not a text field
-            existing += query.filter(**{f"{field}__in": batch})
+        for rows in lists:
+            with suppress(ValidationError, ValueError):  # the username field is not a text field
+                existing += rows.filter(**{f"{field}__in": batch}).values_list(field, flat=True)
     return {str(name) for name in existing}
 
 
-def intended_name(kind: str, typed: str) -> str:
+def intended_name(kind: str, typed: str, reader: Any = None) -> str:
     """The only name that differs from `typed` by one typo; "" if there is none, or several.
 
     Looking up each possible correction uses the index, while a search would read the whole table.
     """
     if len(typed) > MAX_GUESSED_LENGTH:
         return ""
-    found = existing_names(kind, _corrections(typed))
+    found = existing_names(kind, _corrections(typed), reader)
     return found.pop() if len(found) == 1 else ""
 
 
@@ -69,12 +76,5 @@ def _corrections(typed: str) -> set[str]:
     return corrections
 
 
-def _names_query(kind: str) -> tuple[Any, str]:
-    """A query for all names, and the field that has them."""
-    if kind == "user":
-        model = user_model()
-        field = model.USERNAME_FIELD
-    else:
-        model = apps.get_model("auth", "Group")
-        field = "name"
-    return model._default_manager.values_list(field, flat=True), field  # noqa: SLF001 - Django's API
+def _groups() -> Any:
+    return apps.get_model("auth", "Group")._default_manager.all()  # noqa: SLF001 - Django's API

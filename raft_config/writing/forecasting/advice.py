@@ -14,23 +14,24 @@ from itertools import chain, islice
 from typing import Any, Final
 
 from django.apps import apps
-from django.conf.locale import LANG_INFO
 from django.core.exceptions import ValidationError
 from django.db import DatabaseError
 from django.utils.translation import gettext as _
 
-from ... import permissions
+from ...conf.isolation import wants_hints
 from ...conf.loader import site_languages
 from ...core.state import PROTOCOL_VERSION
 from ...exceptions import RaftConfigError
 from ...live.attribute_checks import attribute_names
 from ...live.attributes import ATTRIBUTES, user_model
+from ...live.cache import latest
 from ...live.segment_uses import is_visible
+from ...live.visible_accounts import accounts_for
 from ...live.visitors import is_node_built_in
 from ...node.node import get_node
 from ...schema import Conditional, SchemaError, declared, shorten
 from ...schema.conditions import Clause
-from ...schema.conditions.conditional import EXACT, FLAGS, NODE
+from ...schema.conditions.conditional import EXACT, FLAGS, NODE, SHARE, WAFFLE_COOKIE
 from ...schema.conditions.localized import LABELS
 from ...schema.conditions.mistakes import guess_intended_condition, is_pattern
 from ...schema.conditions.operators import (
@@ -46,15 +47,14 @@ from ...schema.conditions.operators import (
     operators_of,
 )
 from ...schema.text import parse_decimal
-from .accounts import all_groups, existing_names, intended_name
+from .accounts import all_groups
 from .type_warnings import type_warnings
+from .unknown_names import KnownValues, did_you_mean, is_among, look_up, unknown_warnings
 
 MAX_WARNINGS: Final = 20
 MAX_QUOTED_OPERANDS: Final = 50
 """Of a longer list, a warning quotes only the part that it is about."""
 MAX_QUOTED_CHARACTERS: Final = 1000
-MAX_GUESSES: Final = 3
-"""For how many unknown users or groups a typo is looked for. Each takes a few queries."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,16 +68,6 @@ class VisitorAttribute:
     """The values that it can have, with their labels; empty if they are unknown, or too many."""
     can_share: bool = False
     """Whether a share of it, such as "10 % of" the attribute, makes sense."""
-
-
-@dataclass(frozen=True, slots=True)
-class _KnownValues:
-    """The values of one attribute that the operands are checked against."""
-
-    choices: Mapping[str, str]
-    corrections: Mapping[str, str] | None = None
-    """What unknown names may have meant. It is set if `choices` has only the names in the rules,
-    because the closest of those would be somebody else."""
 
 
 def attributes() -> list[VisitorAttribute]:
@@ -128,28 +118,51 @@ def warnings_about(value: Any, reader: Any = None) -> list[str]:
             clause for _text, condition, _value in value.rules for clause in condition.comparisons
         )
         known = _known_values(clauses, reader)
-        about_types = list(type_warnings(clauses))
+        about_attributes = [*type_warnings(clauses), *_new_attribute_warnings(value)]
     except (SchemaError, DatabaseError):  # the write itself reports these
         return []
     segments = visible_segments(reader)
     about_operands = (
         text for clause in clauses for text in _operand_warnings(clause, known, segments)
     )
-    warnings = _first_warnings(chain(about_operands, about_types))
+    warnings = _first_warnings(chain(about_operands, about_attributes))
     if _names_in(clauses, "user"):
         warnings += unchecked_warnings("user", reader)
     return warnings
 
 
+def _new_attribute_warnings(value: Conditional) -> Iterator[str]:
+    """If only a real request has the attributes, warn of each name that no stored rule uses yet."""
+    own = value.attributes - {*ATTRIBUTES, SHARE, WAFFLE_COOKIE}
+    if not (own and wants_hints()):
+        return
+    in_use = _attributes_in_use()
+    if own <= in_use or attribute_names() is not None:  # then an unknown name is refused
+        return
+    for name in sorted(own - in_use):
+        text = _(
+            "No other rule uses the attribute “%s”, so check its spelling. The app cannot do that, "
+            "because CONTEXT or USER_CONTEXT fails for an example visitor."
+        )
+        similar = difflib.get_close_matches(name, [*in_use, *ATTRIBUTES], n=1)
+        yield text % name + did_you_mean(similar[0] if similar else "")
+
+
+def _attributes_in_use() -> set[str]:
+    """Those of the stored rules, even if they are switched off."""
+    loaded = latest()
+    names: set[str] = set()
+    for name in loaded.declared:
+        if rules := loaded.conditions_of(name):
+            names |= rules.attributes
+    return names
+
+
 def unchecked_warnings(attribute: str, reader: Any) -> list[str]:
     """A warning if the values of this attribute are not looked up for `reader`."""
-    if attribute != "user" or user_model() is None or _sees_users(reader):
+    if attribute != "user" or user_model() is None or accounts_for(reader).lists:
         return []
     return [_("The usernames were not checked, because you may not view users.")]
-
-
-def _sees_users(reader: Any) -> bool:
-    return reader is None or permissions.sees_users(reader)
 
 
 def warnings_about_items(attribute: str, items: Sequence[str], reader: Any = None) -> list[str]:
@@ -161,8 +174,8 @@ def warnings_about_items(attribute: str, items: Sequence[str], reader: Any = Non
     if attribute not in known:
         return unchecked_warnings(attribute, reader) if items else []
     values = known[attribute]
-    unknown = (item for item in items if not _is_among(attribute, item, values.choices))
-    return _first_warnings(_unknown_warning(attribute, item, values) for item in unknown)
+    unknown = [item for item in items if not is_among(attribute, item, values.choices)]
+    return unknown_warnings(attribute, unknown, values)
 
 
 def _first_warnings(warnings: Iterator[str]) -> list[str]:
@@ -178,21 +191,21 @@ def visible_segments(reader: Any) -> list[str]:
     return [name for name in segments if is_visible(name, reader)]
 
 
-def _known_values(clauses: Collection[Clause], reader: Any) -> dict[str, _KnownValues]:
+def _known_values(clauses: Collection[Clause], reader: Any) -> dict[str, KnownValues]:
     """Map the attributes in `clauses` to their values, if those can be known."""
     tested = {clause.attribute for clause in clauses}
     known = {}
     for attribute in tested - EXACT:
         if choices := _choices(attribute):
-            known[attribute] = _KnownValues(choices)
+            known[attribute] = KnownValues(choices)
     if "group" in tested:
         groups = all_groups()
         if groups is None:
-            known["group"] = _look_up("group", _names_in(clauses, "group"))
+            known["group"] = look_up("group", _names_in(clauses, "group"), reader)
         else:
-            known["group"] = _KnownValues({name: name for name in sorted(groups)})
-    if "user" in tested and user_model() and _sees_users(reader):
-        known["user"] = _look_up("user", _names_in(clauses, "user"))
+            known["group"] = KnownValues({name: name for name in sorted(groups)})
+    if "user" in tested and accounts_for(reader).lists:
+        known["user"] = look_up("user", _names_in(clauses, "user"), reader)
     return known
 
 
@@ -204,33 +217,18 @@ def _names_in(clauses: Iterable[Clause], attribute: str) -> list[str]:
     return names
 
 
-def _look_up(attribute: str, names: Sequence[str]) -> _KnownValues:
-    """Find out which of these users or groups exist, and what the others may have meant."""
-    spellings = (form for name in names for form in (name, name.lower(), name.title()))
-    existing = existing_names(attribute, spellings)
-    ignoring_case = {name.casefold(): name for name in sorted(existing)}
-    corrections = {}
-    mistyped = []
-    for name in dict.fromkeys(names):
-        if name.casefold() in ignoring_case:
-            corrections[name] = ignoring_case[name.casefold()]
-        else:
-            mistyped.append(name)
-    for name in mistyped[-MAX_GUESSES:]:  # new names are usually at the end
-        corrections[name] = intended_name(attribute, name)
-    return _KnownValues({name: name for name in existing}, corrections)
-
-
 def warnings_about_steps(steps: Iterable[tuple[str, str]], reader: Any = None) -> list[str]:
     """The warnings for the steps of a roll-out, each a condition and its duration."""
     return warnings_about(Conditional(None, list(steps)), reader)
 
 
 def _operand_warnings(
-    clause: Clause, known: Mapping[str, _KnownValues], segments: Sequence[str]
+    clause: Clause, known: Mapping[str, KnownValues], segments: Sequence[str]
 ) -> Iterator[str]:
     values = known.get(clause.attribute)
     choices = values.choices if values else {}
+    unknown = []
+    literal_warning = ""
     for position, operand in enumerate(clause.operands):
         if clause.operator in ORDERS:
             try:
@@ -239,24 +237,19 @@ def _operand_warnings(
             except ValidationError as error:
                 yield from error.messages
             continue
-        if clause.operator not in TEXTS or _is_among(clause.attribute, operand, choices):
+        if clause.operator not in TEXTS or is_among(clause.attribute, operand, choices):
             continue
         excerpt = _excerpt(clause, position)
         meant = _rule_for_list(clause, segments) or guess_intended_condition(excerpt, operand)
         if meant or is_pattern(operand):
-            yield _literal_text_warning(excerpt, operand, meant, is_excerpt=excerpt != clause)
-            return
-        if values and clause.operator in EQUALITIES:
-            yield _unknown_warning(clause.attribute, operand, values)
-
-
-def _unknown_warning(attribute: str, operand: str, values: _KnownValues) -> str:
-    text = _("“%(text)s” is not a known %(attribute)s on this node.")
-    if values.corrections is None:
-        closest = _closest_choice(attribute, operand, values.choices)
-    else:
-        closest = values.corrections.get(operand, "")
-    return text % {"text": operand, "attribute": attribute} + _hint(closest)
+            is_excerpt = excerpt != clause
+            literal_warning = _literal_text_warning(excerpt, operand, meant, is_excerpt=is_excerpt)
+            break
+        unknown.append(operand)
+    if values and clause.operator in EQUALITIES:
+        yield from unknown_warnings(clause.attribute, unknown, values)
+    if literal_warning:
+        yield literal_warning
 
 
 def _rule_for_list(clause: Clause, segments: Sequence[str]) -> str:
@@ -281,7 +274,7 @@ def _literal_text_warning(clause: Clause, operand: str, meant: str, *, is_excerp
         )
         return f"{text} {forms}"
     suggestion = _cut(meant)
-    text += _hint(suggestion)
+    text += did_you_mean(suggestion)
     if is_excerpt or suggestion != meant:
         text += " " + _("This is only a part of the list, so keep its other values.")
     return text
@@ -302,32 +295,5 @@ def _excerpt(clause: Clause, position: int) -> Clause:
 
 
 def _cut(text: str) -> str:
-    """Cut a very long text: a single operand may hold a whole pasted row."""
-    return text if len(text) <= MAX_QUOTED_CHARACTERS else shorten(text, MAX_QUOTED_CHARACTERS)
-
-
-def _hint(meant: str) -> str:
-    return " " + _("Did you mean “%s”?") % meant if meant else ""
-
-
-def _is_among(attribute: str, operand: str, choices: Mapping[str, str]) -> bool:
-    if attribute in EXACT:
-        return operand in choices
-    codes = {choice.casefold() for choice in choices}
-    if attribute == "language":  # "de" includes "de-ch"
-        codes |= {code.partition("-")[0] for code in codes}
-        operand = operand.replace("_", "-")
-    return operand.casefold() in codes
-
-
-def _closest_choice(attribute: str, operand: str, choices: Mapping[str, str]) -> str:
-    spellings = {
-        spelling.casefold(): key for key, label in choices.items() for spelling in (label, key)
-    }
-    if attribute == "language":
-        for code in choices:
-            info = LANG_INFO.get(code, {})
-            for key in ("name", "name_local"):
-                spellings[str(info.get(key, code)).casefold()] = code
-    matches = difflib.get_close_matches(operand.casefold(), spellings, n=1)
-    return spellings[matches[0]] if matches else ""
+    """Put a text on one line, and cut a long one: a single operand may hold a whole pasted row."""
+    return shorten(text, MAX_QUOTED_CHARACTERS)

@@ -14,7 +14,6 @@ from django.apps import apps
 from django.db import DatabaseError
 from django.utils.translation import gettext as _
 
-from ... import permissions
 from ...exceptions import ConfigurationError, SchemaError
 from ...history.states import current_states
 from ...live.attribute_checks import attribute_names
@@ -23,6 +22,7 @@ from ...live.cache import latest
 from ...live.segment_uses import SegmentUse, conditions_of, uses_of
 from ...live.segments import find_list
 from ...live.setting_state import SettingState, state_in
+from ...live.visible_accounts import accounts_for
 from ...schema import Conditional, shorten
 from ...schema.conditions import Condition
 from ...schema.conditions.conditional import EXACT, SHARE, WAFFLE_COOKIE
@@ -41,7 +41,7 @@ def missing_names(
     """Map each setting whose rules use missing names to sentences that list those names.
 
     The items of the named lists in `uses` are checked too, and reported under the list's name.
-    Users are looked up only if `reader` may see users, or is None.
+    Users are looked up only if `reader` may see all of them, or is None.
     """
     used = {setting: _names_by_kind(value) for setting, value in values.items()}
     in_lists = names_in_lists(uses)
@@ -51,9 +51,9 @@ def missing_names(
         names = {name for by_kind in used.values() for name in by_kind.get(kind, ())}
         if not names:
             continue
-        if kind == "user" and reader is not None and not permissions.sees_users(reader):
-            continue
         with suppress(DatabaseError, ConfigurationError):  # other checks report these
+            if kind == "user" and not accounts_for(reader).is_complete:
+                continue
             missing[kind] = names.difference(_existing(kind, names))
 
     sentences: dict[str, list[str]] = {}

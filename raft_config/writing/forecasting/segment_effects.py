@@ -8,17 +8,20 @@ from typing import Any, Final
 
 from django.utils.translation import gettext as _
 
+from ...conf.isolation import wants_hints
 from ...history.timeline_text import Wording
 from ...live.cache import latest
 from ...live.segment_uses import SegmentUse, conditions_of, dependents, is_visible, uses_in, uses_of
 from ...live.segments import find_list
 from ...live.setting_state import SettingState
+from ...live.visible_accounts import accounts_for
 from ...schema.conditions.localized import joined
 from ...schema.conditions.operators import NAMING
 from ...schema.conditions.phrases import short_list
 from ...schema.conditions.segments import NamedList
 from .advice import unchecked_warnings, warnings_about_items
 from .consequences import Consequence, ConsequenceKind
+from .doubtful_items import doubts_about
 from .trial import Present
 
 MAX_NAMED: Final = 10
@@ -44,6 +47,9 @@ def list_consequences(
     added = [item for item in NamedList(after.value).texts if item not in old_items]
     for attribute in sorted({use.attribute for use in uses if use.segment == name}):
         for warning in warnings_about_items(attribute, added, reader):
+            yield Consequence(ConsequenceKind.DOUBTFUL_ITEM, name, warning)
+    if wants_hints():
+        for warning in doubts_about(wording.name(name), added):
             yield Consequence(ConsequenceKind.DOUBTFUL_ITEM, name, warning)
     for warning in _duplicate_warnings(before, after, wording):
         yield Consequence(ConsequenceKind.DOUBTFUL_ITEM, name, warning)
@@ -138,5 +144,8 @@ def new_use_warnings(
         elif unchecked := unchecked_warnings(use.attribute, reader):
             yield from unchecked
         elif warnings_about_items(use.attribute, named_list.texts, reader):
-            text = _("Not every item of %(list)s is a known %(attribute)s on this node.")
+            if use.attribute != "user" or accounts_for(reader).is_complete:
+                text = _("Not every item of %(list)s is a known %(attribute)s on this node.")
+            else:
+                text = _("Not every item of %(list)s is among the users that you may view.")
             yield text % {"list": use.segment, "attribute": use.attribute}

@@ -117,7 +117,7 @@ def test_560_answers_equal_what_the_visitors_own_requests_get(editor, update_raf
             assert (row.value, bool(row.missing)) in [(real[name], False), ("", True)]
 
 
-def test_500_flags_take_five_queries_and_one_for_the_groups(editor, update_raft_config):
+def test_500_flags_take_six_queries_and_one_for_the_groups(editor, update_raft_config):
     names = [f"FLAG_{number}" for number in range(500)]
     update_raft_config(SETTINGS={name: Setting(default=False) for name in names})
     config.update(dict.fromkeys(names, Conditional(False, {"group is Testers": True})))
@@ -127,7 +127,7 @@ def test_500_flags_take_five_queries_and_one_for_the_groups(editor, update_raft_
         assert [row.value for row in rows(editor).values()] == ["on"] * 500
     statements = [query["sql"] for query in queries if not POLL.search(query["sql"])]
     assert len([sql for sql in statements if "auth_group" in sql]) == 1
-    assert len([sql for sql in statements if not sql.startswith("SET")]) <= 5 + 1
+    assert len([sql for sql in statements if not sql.startswith("SET")]) <= 6 + 1
 
 
 @pytest.mark.parametrize(

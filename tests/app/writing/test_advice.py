@@ -246,7 +246,8 @@ def test_only_an_account_that_is_one_typo_away_is_suggested():
 def test_many_unknown_names_take_few_queries(django_assert_max_num_queries):
     names = [*(f"u{number}" for number in range(50)), "long" * 20]
     with django_assert_max_num_queries(3):
-        assert len(warnings_about(flag(f"user is {', '.join(names)}"))) == 20
+        (warning,) = warnings_about(flag(f"user is {', '.join(names)}"))
+    assert warning.startswith("51 values are not a known user")
 
 
 def test_too_many_groups_are_not_offered_but_still_checked(monkeypatch):
@@ -468,4 +469,5 @@ def test_only_built_in_attributes_are_known_if_the_context_needs_a_real_request(
     condition = flag("orders at least 2")
 
     assert [attribute.name for attribute in attributes()] == built_in
+    config.FLAG = condition
     assert (warnings_about(condition), missing_names({"FLAG": condition})) == ([], {})

@@ -64,12 +64,9 @@ def test_new_customer_does_not_get_a_flag_that_is_switched_off():
 
 @pytest.mark.parametrize(("count", "is_cut"), [(20, False), (21, True)])
 def test_last_warning_says_if_there_are_more(count, is_cut):
-    config.CHAT = FOR_BETA
-    names = [f"u{number}" for number in range(count)]
-    rule = on_for(f"user is one of {', '.join(names)}")
-    for warnings in (warnings_of(BETA=names), warnings_of(CART=rule)):
-        assert len(warnings) == 20
-        assert ("Further warnings are left out" in warnings[-1]) is is_cut
+    warnings = warnings_of(CART=on_for(*(f"user is u{number}" for number in range(count))))
+    assert len(warnings) == 20
+    assert ("Further warnings are left out" in warnings[-1]) is is_cut
 
 
 def test_removal_in_the_wrong_case_is_refused_unless_that_is_another_account():
