@@ -90,6 +90,13 @@ def comparison_key(instance: Model) -> Any:
     return instance.pk
 
 
+def has_numeric_name(instance: Model) -> bool:
+    """Whether `comparison_key` takes the instance's name for a number."""
+    with suppress(*UNREADABLE):
+        return bool(_NUMERIC_NAME.fullmatch(str(instance)))
+    return False
+
+
 def to_utc(moment: dt.date) -> dt.datetime:
     """Convert to a UTC datetime. A naive one is in the site's time zone; a date means midnight."""
     if not isinstance(moment, dt.datetime):

@@ -49,7 +49,7 @@ class BoundClause(Clause):
         if self.named_list is None:
             return False
         lookup = self.named_list.lookup_for(self.attribute)
-        is_listed = any(map(lookup.include, values))
+        is_listed = self._is_among(values, lookup)
         return not is_listed if self.operator in NEGATIONS else is_listed
 
 

@@ -101,6 +101,15 @@ def test_rule_is_corrected_after_its_group_was_renamed(alone: Cluster) -> None:
     wait_for(Operator(alone).is_healthy)
 
 
+@pytest.mark.follows("doubtful-items")
+def test_wildcard_is_removed_from_a_named_list(alone: Cluster) -> None:
+    deploy(alone, "a", declaring(BLOCKED="[], type=list[str], segment=True"))
+    change(alone, "add", "BLOCKED", "*@spam.example", "bot@spam.example")
+    assert '"*@spam.example"' in await_finding(alone, "a", "doubtful-items")["text"]
+    change(alone, "remove", "BLOCKED", "*@spam.example")
+    wait_for(Operator(alone).is_healthy)
+
+
 @pytest.mark.follows("unfit-list")
 def test_list_gets_the_approval_that_its_flag_has_gained(alone: Cluster) -> None:
     testers = "[], type=list[str], segment=True"

@@ -69,6 +69,15 @@ MISSING_NAMES: Final = warning(
 """[Rules](../flags/conditions.md#conditions) use names, so renaming a group, a user or an attribute
 takes the value from them. Do not remove a name that exists on another node of the cluster.
 """
+DOUBTFUL_ITEMS: Final = warning(
+    "doubtful-items",
+    noop("A named list may not match the visitors that it is meant for. %(problem)s"),
+    noop("Correct or remove these items on the list's page."),
+)
+"""An item of a [named list](../flags/named-lists.md) is compared as it is, so `*@spam.example`
+blocks nobody. For a whole domain, add a rule such as `email ends with @spam.example`. If the item
+is a real name, leave it.
+"""
 UNFIT_LIST: Final = warning(
     "unfit-list",
     noop("The rules of %(name)s do not fit the declarations. %(problem)s"),
