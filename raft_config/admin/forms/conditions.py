@@ -15,8 +15,8 @@ from ...forms.shown import Shown
 from ...forms.unreadable import decode_each
 from ...live.setting_state import setting_state_of, state_in
 from ...schema import Conditional, Setting
-from ...schema.conditions import parse_condition
-from ...schema.conditions.named_users import names_users
+from ...schema.conditions import Condition, parse_condition
+from ...schema.conditions.named_users import names_single_users, names_users
 from ...schema.stored_values import has_unknown_fields, is_readable_rule
 from ...schema.strict_json import UnreadableValue
 from ...state_machine import Value
@@ -106,9 +106,18 @@ class ConditionsForm(EditorForm):
             if number in stored_cases:
                 continue
             condition = typed_condition(self.posted.get(IF + number, ""))
-            if condition and names_users(condition) and str(condition) not in stored_texts:
+            if condition is None or str(condition) in stored_texts:
+                continue
+            if self._belongs_first(condition, number):
                 first.append(number)
         return first + [number for number in numbers if number not in first]
+
+    def _belongs_first(self, condition: Condition, number: str) -> bool:
+        """A named list stays below the exceptions from it, unless it keeps its users out."""
+        if names_single_users(condition):
+            return True
+        is_unticked = THEN + number not in self.posted
+        return names_users(condition) and self.setting.is_flag and is_unticked
 
     def _row(self, number: str, text: str, value: Any) -> dict[str, forms.Field]:
         field = field_of(self.name, self.setting, value, THEN + number, self.posted)

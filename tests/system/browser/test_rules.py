@@ -160,6 +160,26 @@ def test_new_rule_stands_first_while_it_names_users_unless_it_is_moved(visit, de
     assert latest().conditional["CHECKOUT"].cases[1] == ("user is admin", False)
 
 
+def test_new_named_list_stays_below_exclusions_unless_it_turns_the_flag_off(visit, declare):
+    declare(CHECKOUT=Setting(default=False), BETA=Setting([], type=list[str], segment=True))
+    config.CHECKOUT = Conditional(value=False, when={"user is amir": False})
+    ada = visit()
+    ada.edit("name=CHECKOUT")
+    add_rule(ada, "User")
+    row = ada.page.locator("[data-raft-rules] tr:has(:focus)")
+    row.get_by_label("Comparison").select_option("listed in")
+    row.get_by_label("Compared with").select_option("BETA")
+
+    def place_with(*, is_on):
+        row.get_by_role("checkbox").set_checked(is_on)
+        return row.evaluate("row => row.rowIndex")
+
+    assert [place_with(is_on=True), place_with(is_on=False), place_with(is_on=True)] == [2, 1, 2]
+    ada.press("Save")
+    assert "can override" not in ada.text()
+    assert latest().conditional["CHECKOUT"].cases[1] == ("user listed in BETA", True)
+
+
 def test_button_that_removes_a_name_stays_beside_it_at_each_width(visit, declare):
     declare(CHECKOUT=Setting(default=False))
     config.CHECKOUT = Conditional(value=False, when={"user is one of a, b, c, d, e": True})

@@ -1,0 +1,90 @@
+"""Following the advice about the order of rules never gives a flag to somebody who was kept out."""
+
+from itertools import permutations
+
+import pytest
+
+from raft_config import Conditional, config, rollouts
+from raft_config.history.states import current_state
+from raft_config.schema.conditions.named_users import overridden_rules
+from raft_config.writing.planning.plan import ChangePlan
+from tests.app.admin.test_visitors import typed
+
+from .conftest import page, who_has
+
+EXCLUSION = ("user is ann", False)
+BLOCKLIST = ("user listed in BLOCKED", False)
+TESTERS = ("user listed in BETA", True)
+
+
+def after_following_the_advice(base, rules):
+    """Move each rule above the one that its warning names, until there is no warning."""
+    rules = list(rules)
+    for _attempt in range(10):
+        found = next(overridden_rules(Conditional(base, rules)), None)
+        if found is None:
+            return Conditional(base, rules)
+        later, earlier = ([text for text, _value in rules].index(str(rule)) for rule in found)
+        rules.insert(earlier, rules.pop(later))
+    return pytest.fail("the advice goes in circles")
+
+
+@pytest.mark.parametrize("base", [False, True], ids=["beta", "launched"])
+@pytest.mark.parametrize("rules", list(permutations([EXCLUSION, BLOCKLIST, TESTERS])))
+def test_advice_leads_from_each_order_to_the_flag_that_was_meant(base, rules):
+    config.update({"BETA": ["ann", "ben", "cyd"], "BLOCKED": ["ben"]})
+    config.CHAT = after_following_the_advice(base, rules)
+    assert who_has("CHAT") == ["cyd"]
+
+
+@pytest.mark.parametrize(
+    "rules",
+    [
+        [EXCLUSION, BLOCKLIST, TESTERS],
+        [("group is Banned", False), TESTERS],
+        [("org listed in BLOCKED", False), TESTERS],
+        [("user not listed in BLOCKED", False), TESTERS],
+        [BLOCKLIST, ("user is one of ann, ben", True)],
+        [("user is ann", True), BLOCKLIST, ("staff", True)],
+    ],
+)
+def test_exception_above_a_list_gets_no_advice(rules):
+    assert list(overridden_rules(Conditional(False, rules))) == []
+
+
+@pytest.mark.parametrize(
+    ("rules", "moved"),
+    [
+        ({"user listed in BETA": 20, "user listed in BLOCKED": 30}, []),
+        ({"user is ann": 30, "user listed in BETA": 20}, []),
+        ({"staff": 10, "user listed in BETA": 20}, []),
+        ({"staff": 30, "user listed in BETA": 20}, ["user listed in BETA"]),
+        ({"user listed in BETA": 20, "user is ann": 30}, ["user is ann"]),
+        ({"user listed in BETA": 20, "user listed in BLOCKED": 10}, ["user listed in BLOCKED"]),
+    ],
+)
+def test_base_value_counts_as_keeping_out_of_another_setting(rules, moved):
+    assert [str(rule) for rule, _earlier in overridden_rules(Conditional(10, rules))] == moved
+
+
+def test_right_order_is_saved_without_a_warning_and_the_wrong_one_with_one():
+    config.BETA = ["ann"]
+    assert ChangePlan({"CHAT": Conditional(False, [EXCLUSION, TESTERS])}).effects().warnings == {}
+    wrong = ChangePlan({"CHAT": Conditional(False, [TESTERS, EXCLUSION])}).effects().warnings
+    assert "move the rule for ann up" in wrong["CHAT"]
+
+
+def test_rule_that_is_added_during_a_rollout_may_stay_below_an_exclusion(editor):
+    config.CHAT = Conditional(False, [EXCLUSION])
+    rollouts.start("CHAT", True, [("10 %", "1h")])
+    rules = [("user is ann", None), ("10 %", "on"), ("staff", "on")]
+    saved = editor.post(page("CHAT"), typed(editor, "CHAT", *rules), follow=True)
+    assert "keeps its step" in saved.text
+    assert "can override" not in saved.text
+
+
+def test_typed_list_stays_below_exclusions_and_a_typed_blocklist_goes_first(editor):
+    config.CHAT = Conditional(False, [EXCLUSION])
+    rules = [("user is ann", None), ("user listed in BETA", "on"), ("user listed in BLOCKED", None)]
+    editor.post(page("CHAT"), typed(editor, "CHAT", *rules))
+    assert list(current_state("CHAT").cases) == [BLOCKLIST, EXCLUSION, TESTERS]
