@@ -7,12 +7,15 @@ from functools import partial
 from typing import Any, Final
 
 from django.core.exceptions import ValidationError
+from django.core.management.base import CommandError
 from django.utils.translation import gettext as _
 
 from ...exceptions import noop
+from ...exchange.file_formats import decode_text
 from ...schema import Setting
 from ...writing.planning.list_items import plan_items, require_list
 from .command import Subcommand, require_setting
+from .files import read_standard_input
 from .terminal import Exit, Terminal
 from .write_options import plan_options, write_plan
 
@@ -21,7 +24,9 @@ _NAMES: Final = Setting([], type=list[str])
 
 def _arguments(parser: ArgumentParser) -> None:
     parser.add_argument("name", metavar="NAME")
-    parser.add_argument("items", nargs="+", metavar="ITEM")
+    parser.add_argument(
+        "items", nargs="+", metavar="ITEM", help=_('the items, or only "-" for standard input')
+    )
     parser.add_argument(
         "--attribute", default="", help=_("for a flag: what its rule lists, such as user")
     )
@@ -32,12 +37,25 @@ def _edit(terminal: Terminal, options: Namespace, *, adds: bool) -> Exit:
     name = options.name
     require_setting(name)
     setting = _NAMES if options.attribute else require_list(name)
+    texts = [_piped_items(name)] if options.items == ["-"] else options.items
     try:
-        items = [item for text in options.items for item in _items_in(setting, text)]
+        items = [item for text in texts for item in _items_in(setting, text)]
     except ValidationError as error:
         raise ValidationError({name: error}) from None
     make_plan = partial(plan_items, name, items, options.attribute, adds=adds)
     return write_plan(terminal, options, make_plan, _("Added") if adds else _("Removed"))
+
+
+def _piped_items(name: str) -> str:
+    piped = decode_text(read_standard_input())
+    if not piped.strip():
+        # The program before the pipe failed, or `docker exec` lacks -i.
+        problem = _(
+            "Nothing arrived on standard input, so %s was not changed. For a dash as the item, "
+            "write '[\"-\"]'."
+        )
+        raise CommandError(problem % name)
+    return piped.removesuffix("\n")
 
 
 def _items_in(setting: Setting[Any], text: str) -> list[Any]:

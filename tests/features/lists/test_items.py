@@ -15,7 +15,7 @@ from raft_config.writing.planning import list_edits
 from raft_config.writing.planning.plan import ChangePlan
 from tests.app.api.conftest import Api
 from tests.app.approvals.conftest import filed
-from tests.app.cli.conftest import run
+from tests.app.cli.conftest import Stdin, run
 
 from .conftest import FOR_BETA, colleague, in_days, on_for, segment, who_has
 
@@ -345,3 +345,28 @@ def test_endpoint_needs_the_permission_to_change():
     assert api.post("BETA/items/", {"items": ["ann"]}).status_code == 403
     assert api.post("IDS/items/", {"items": [1]}).status_code == 404
     assert not history.latest()
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+def test_dash_reads_the_items_from_a_pipe_as_a_spreadsheet_saves_them(monkeypatch, encoding):
+    def pipe(text, *words):
+        monkeypatch.setattr("sys.stdin", Stdin(text.encode(encoding)))
+        assert run(*words, "-").code == 0
+
+    pipe('ann\r\n"Doe, Zoë"\r\n\r\nben\r\n\r\n', "add", "BETA")
+    pipe("ann\r\n", "remove", "BETA")
+    pipe("7\r\n12", "add", "IDS")
+    pipe("ann\r\ncyd\r\n", "add", "--attribute=user", "CHAT")
+    assert (config.BETA, config.IDS) == (["Doe, Zoë", "ben"], [7, 12])
+    assert who_has("CHAT") == ["ann", "cyd"]
+
+
+@pytest.mark.parametrize("piped", ["", "\r\n\r\n"])
+def test_empty_pipe_is_refused_and_says_how_to_write_a_dash(monkeypatch, piped):
+    monkeypatch.setattr("sys.stdin", Stdin(piped))
+    assert run("add", "BETA", "-").error.endswith("""write '["-"]'.""")
+    run("add", "BETA", '["-"]')
+    run("add", "BLOCKED", "-", "_")
+    assert (config.BETA, config.BLOCKED) == (["-"], ["-", "_"])
+    run("remove", "BETA", '["-"]')
+    assert config.BETA == []
