@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import json
 import re
+from collections import Counter, deque
 from collections.abc import Callable, Iterator
 from difflib import SequenceMatcher
+from itertools import groupby
 from typing import Any, Final, NamedTuple
 
 from django.utils.html import format_html
@@ -23,7 +25,7 @@ NEW: Final = "new"
 SHORT_CHARACTERS: Final = 40
 """Values up to this length are shown whole, because they are easy to compare by eye."""
 MAX_WORDS: Final = 1000
-"""More changed words than this are shown as one difference."""
+"""More changed words than this are shown as one difference. Items are then compared faster."""
 CONTEXT_CHARACTERS: Final = 40
 MAX_SHORTENED: Final = 400
 """The maximum number of characters of one difference to show in a list."""
@@ -69,7 +71,7 @@ def difference(old: str, new: str, split: Splitter = words_in) -> list[Part]:
     shorter = min(old, new, key=len)
     if len(shorter) <= SHORT_CHARACTERS and " " not in shorter:
         return whole  # a short word like “on” may occur in the other value by chance
-    parts = _by_word(split(old), split(new))
+    parts = _by_word(split(old), split(new), has_items=split is not words_in)
     common = sum(len(part.text) for part in parts if part.kind == SAME)
     return parts if 2 * common >= min(len(old), len(new)) else whole
 
@@ -124,7 +126,7 @@ def _by_key(old: dict[str, Any], new: dict[str, Any], prefix: str = "") -> Itera
             yield Part(NEW, json.dumps(after, ensure_ascii=False))
 
 
-def _by_word(before: list[str], after: list[str]) -> list[Part]:
+def _by_word(before: list[str], after: list[str], *, has_items: bool) -> list[Part]:
     limit = min(len(before), len(after))
     prefix_length = 0
     while prefix_length < limit and before[prefix_length] == after[prefix_length]:
@@ -136,7 +138,11 @@ def _by_word(before: list[str], after: list[str]) -> list[Part]:
     old_middle = before[prefix_length : len(before) - suffix_length]
     new_middle = after[prefix_length : len(after) - suffix_length]
     parts = [Part(SAME, "".join(before[:prefix_length]))]
-    if len(old_middle) + len(new_middle) > MAX_WORDS:
+    is_long = len(old_middle) + len(new_middle) > MAX_WORDS
+    if is_long and has_items:
+        for kind, run in groupby(_by_item(old_middle, new_middle), lambda part: part.kind):
+            parts.append(Part(kind, "".join(part.text for part in run)))
+    elif is_long:
         parts += [Part(OLD, "".join(old_middle)), Part(NEW, "".join(new_middle))]
     else:
         removed = added = ""
@@ -154,3 +160,25 @@ def _by_word(before: list[str], after: list[str]) -> list[Part]:
         parts += [Part(OLD, removed), Part(NEW, added)]
     parts.append(Part(SAME, "".join(before[len(before) - suffix_length :])))
     return [part for part in parts if part.text]
+
+
+def _by_item(before: list[str], after: list[str]) -> Iterator[Part]:
+    """Compare two long lists in one pass, where SequenceMatcher would take quadratic time."""
+    old = deque(before)
+    new = deque(after)
+    left_in_old = Counter(before)
+    in_new = set(after)
+    while old and new:
+        is_added = not left_in_old[new[0]] or new[0].strip() in ("", ",")
+        if old[0] == new[0]:
+            new.popleft()
+            kind = SAME
+        elif is_added and old[0] in in_new:
+            yield Part(NEW, new.popleft())
+            continue
+        else:
+            kind = OLD
+        left_in_old[old[0]] -= 1
+        yield Part(kind, old.popleft())
+    yield Part(OLD, "".join(old))
+    yield Part(NEW, "".join(new))

@@ -31,6 +31,7 @@ from ...schema.files import StoredFile
 from ...state_machine import NEST_VERSION
 from ...writing.forecasting.differences import text_to_show
 from ...writing.forecasting.trial import Present
+from ...writing.forecasting.undone_edits import undone_in_conflict
 from ...writing.planning.overlaps import nested
 from ...writing.planning.plan import ChangePlan
 from ...writing.sending import delivery
@@ -87,6 +88,13 @@ class Conflict:
     yours: ValueStep
     both: ValueStep | None
     choice: forms.BoundField
+
+    @property
+    def undone(self) -> list[str]:
+        """What choosing yours does to their edit. Each step compares only with the old value."""
+        name = self.details.name
+        before, theirs = (state_in(name, text) for text in self.theirs.texts)
+        return undone_in_conflict(before, theirs, state_in(name, self.yours.texts[1]))
 
 
 class Editor(SavingView):

@@ -80,6 +80,17 @@ def _is_undone_later(trial: Trial, old: SettingState, wording: Wording) -> list[
     return _first_few(warnings)
 
 
+def undone_in_conflict(
+    before: SettingState, theirs: SettingState, yours: SettingState
+) -> list[str]:
+    """Say which names of a colleague's edit of `before` are lost if `yours` replaces `theirs`."""
+    if yours.setting is None or yours.setting.is_secret:
+        return []
+    edit = _edit_between(before, theirs)
+    mentions = _mentions(yours)
+    return _in_sentences(returning=edit.removed & mentions, dropped=edit.added - mentions)
+
+
 def _edit_between(old: SettingState, new: SettingState) -> _Edit:
     old_mentions = _mentions(old)
     new_mentions = _mentions(new)
@@ -101,8 +112,12 @@ def _what_is_undone(edit: _Edit, old: SettingState, span: Span) -> list[str]:
     if span.is_return:  # a list that only the temporary value has is meant to end with it
         places = {mention.place for mention in later}
         dropped = {mention for mention in dropped if mention.place in places}
+    return _in_sentences(returning=edit.removed & later, dropped=dropped)
+
+
+def _in_sentences(*, returning: set[_Mention], dropped: set[_Mention]) -> list[str]:
     sentences = []
-    if returning := edit.removed & later:
+    if returning:
         sentences.append(_("It brings back %s.") % _listed(returning))
     if dropped:
         sentences.append(_("It drops %s.") % _listed(dropped))

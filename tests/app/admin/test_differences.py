@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import json
+import random
+import re
 
 import pytest
 from django.utils.safestring import mark_safe
 
 from raft_config.admin.differences import inline_difference
-from raft_config.schema.differences import difference, shortened
+from raft_config.schema.differences import difference, items_in, shortened
 
 OLD = "Good morning. We open at eight, and the bread is warm until nine. Ask for the rolls."
 NEW = "Good morning. We open at seven, and the bread is warm until nine. Ask for the cakes."
@@ -126,3 +128,28 @@ def test_short_phrase_that_grows_into_a_long_text_is_marked_as_kept():
 )
 def test_space_after_a_mere_removal_or_addition_is_not_marked(old, new, shown):
     assert marked(difference(f"{OLD} {old}", f"{OLD} {new}")) == f"{OLD} {shown}"
+
+
+@pytest.mark.parametrize("seed", range(20))
+def test_long_lists_are_compared_item_by_item(seed):
+    chance = random.Random(seed)
+    old = [f"c{number}" for number in range(600)]
+    removed = {old[0], *chance.sample(old, 5)}
+    new = [name for name in old if name not in removed]
+    added = [f"n{number}" for number in range(5)]
+    for name in added:
+        new.insert(chance.choice([0, 7, 8, 300, len(new)]), name)
+    moved = new.pop(20)
+    new.insert(chance.choice([400, len(new)]), moved)
+    new.append("last")
+
+    parts = difference(", ".join(old), ", ".join(new), items_in)
+
+    def text_of(*kinds):
+        return "".join(part.text for part in parts if part.kind in kinds)
+
+    def names_in(kind):
+        return set(re.findall(r"\w+", " ".join(part.text for part in parts if part.kind == kind)))
+
+    assert (text_of("same", "old"), text_of("same", "new")) == (", ".join(old), ", ".join(new))
+    assert (names_in("old"), names_in("new")) == ({*removed, moved}, {*added, moved, "last"})

@@ -386,3 +386,44 @@ def test_request_without_a_new_value_has_no_difference_of_its_day(deploy, editor
     else:
         number = filed(proposals.cancel_schedule, scheduled)
     assert differences_when_filed(approvals.find_request(number)) == []
+
+
+# -- what a conflict and a review point out
+
+
+def test_yours_says_which_names_of_the_colleague_it_takes_back(editor):
+    config.update({"BETA": ["ann", "ben"], "CHAT": on_for("user is one of ann, ben")})
+    forms = {
+        "BETA": changed(editor.form(page("BETA")), value__BETA="ann\nben\ncyd"),
+        "CHAT": changed(editor.form(page("CHAT")), if__0="user is one of ann, ben, cyd"),
+    }
+    config.update({"BETA": ["ann", "ada"], "CHAT": on_for("user is one of ann, ada")})
+    for name, form in forms.items():
+        _theirs, yours = text_of(editor.post(page(name), form, 409)).split("Yours")
+        assert "It brings back “ben”. It drops “ada”." in yours
+
+
+def test_yours_names_nobody_if_it_has_their_edit_or_is_secret(deploy, editor):
+    deploy(KEYS=Setting([], type=list[str], secret=True))
+    for name in ("BETA", "KEYS"):
+        config.set(name, ["ann", "ben"])
+        form = editor.form(page(name)) | {f"value-{name}": '["ann", "cyd"]'}
+        config.set(name, ["ann"] if name == "BETA" else ["zoe"])
+        assert "It " not in text_of(editor.post(page(name), form, 409)).split("Yours")[1]
+
+
+@pytest.mark.parametrize("name", ["BETA", "CHAT"])
+def test_review_of_400_names_marks_only_who_leaves_and_who_joins(editor, name):
+    old = [f"customer{number}@example.org" for number in range(400)]
+    new = [*old[:5], *old[6:], "newcomer@example.org"]
+    config.update({"BETA": old, "CHAT": on_for(f"user is one of {', '.join(old)}")})
+    edits = {
+        "BETA": {"value__BETA": "\n".join(new)},
+        "CHAT": {"if__0": f"user is one of {', '.join(new)}"},
+    }
+    review = editor.send(page(name), 200, _preview="1", **edits[name])
+    for tag, address in (("del", old[5]), ("ins", new[-1])):
+        marked = " ".join(re.findall(rf"<{tag}\b.*?</{tag}>", review.text, re.DOTALL))
+        assert set(re.findall(r"\w+@example.org", marked)) == {address}
+    if name == "BETA":
+        assert f"BETA Added: {new[-1]}. Removed: {old[5]}." in text_of(review)
