@@ -12,6 +12,7 @@ from django.http import QueryDict
 from django.utils.html import conditional_escape
 from django.utils.safestring import SafeString
 
+from ..history import records
 from ..schema import label_of
 from ..schema.strict_json import UnreadableValue
 from .base_values import BaseValue
@@ -77,8 +78,12 @@ class SettingInput:
 
     def refuse_other_initial(self, field: forms.Field) -> None:
         """Any value except the base value would look like an edit, and be saved for everybody."""
-        is_replaced = field is not self.field or field.initial is not self._initial
-        if is_replaced or self.name in self._form.initial:
+        if field is not self.field:
+            raise ImproperlyConfigured(
+                f"The form reads the value of {self.name} itself, so do not replace its field in "
+                "__init__. To use another field for it, declare that field in the class."
+            )
+        if field.initial is not self._initial or self.name in self._form.initial:
             raise _initial_error(self.name)
 
     @property
@@ -110,6 +115,18 @@ class SettingInput:
         is_clearable = isinstance(self.field.widget, forms.ClearableFileInput)
         return is_clearable and self._form[self.name].data is False
 
+    def was_changed_since_shown(self, *, by: str) -> bool:
+        """Whether this user has saved another value than the page has, as before pressing Back."""
+        present = self.base.as_shown()
+        if not by or present.index == self.shown.index or present.text == self.shown.text:
+            return False
+        for change in records.changes(names=[self.name], after_index=self.shown.index):
+            if change.new_text is None and not self.shown.index:
+                return False  # a default has no index, so the page may be from after this reset
+            if change.user == by:
+                return True
+        return False
+
     def prepare_cleaning(self) -> None:
         """Skip the validators of an untouched value, which must not block the other fields."""
         if not self.is_edited:
@@ -140,6 +157,6 @@ class SettingInput:
 
 def _initial_error(name: str) -> ImproperlyConfigured:
     return ImproperlyConfigured(
-        f"The form reads the value of {name} itself, so do not give it an initial value. To use "
-        "another field for it, declare that field in the class."
+        f"The form reads the value of {name} itself, so do not give it an initial value. Remove "
+        "`initial` from its field, and from the arguments of the form."
     )

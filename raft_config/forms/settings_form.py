@@ -7,7 +7,8 @@ is compared, never what somebody may see or change.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+import logging
+from collections.abc import Iterator, Mapping
 from functools import partial
 from typing import Any, Final
 
@@ -18,6 +19,8 @@ from django.utils.functional import cached_property
 from django.utils.safestring import SafeString
 from django.utils.translation import gettext as _
 
+from ..conf.isolation import wants_hints
+from ..conf.problem_log import OngoingProblems
 from ..conf.translation import localized_message
 from ..exceptions import CommandError, ConflictError, InvalidCommandError
 from ..history.states import current_states
@@ -25,9 +28,9 @@ from ..live.cache import latest
 from ..live.setting_state import setting_state_of
 from ..live.tracebacks import hides_secrets
 from ..models import MAX_COMMENT_CHARACTERS
-from ..schema import Setting
+from ..schema import Setting, label_of
 from ..writing.answering.outcomes import write
-from ..writing.building.command_builder import Author, known_setting
+from ..writing.building.command_builder import Author, known_setting, username_of
 from ..writing.planning.plan import ChangePlan
 from ..writing.sending.delivery import catch_up_to_plan
 from .base_values import BaseValue
@@ -37,8 +40,20 @@ from .save_warnings import distinct_texts, effects_without_rules
 from .setting_input import SettingInput
 from .shown import dump_shown, load_shown
 
+logger = logging.getLogger("raft_config")
+
 SHOWN: Final = "raft-config-shown"
+DROPPED: Final = "raft-config-dropped"
 COMMENT: Final = "comment"
+
+_ONLY_IN_MODEL_FORM: Final = (
+    "error_messages",
+    "exclude",
+    "field_classes",
+    "formfield_callback",
+    "localized_fields",
+)
+_logged: Final = OngoingProblems()
 
 
 class _BoundSetting(NeverRequiredBoundField):
@@ -85,6 +100,9 @@ class SettingsForm(forms.Form):
         self._first_rendered = ""
         page = load_shown(self.data.get(self.add_prefix(SHOWN)))
         self._is_outdated = page is None
+        self._dropped = set(str(self.data.get(self.add_prefix(DROPPED), "")).split())
+        """The secrets and files that were entered before an error. The page could not keep them."""
+        _log_ignored_options(type(self))
         stored = latest().stored
         self.setting_inputs: dict[str, SettingInput] = {}
         for name in settings_in(type(self)):
@@ -129,7 +147,10 @@ class SettingsForm(forms.Form):
         for name, setting_input in self.setting_inputs.items():
             if setting_input.is_editable:
                 shown[name] = setting_input.shown
-        return forms.HiddenInput().render(self.add_prefix(SHOWN), dump_shown(shown))
+        html = forms.HiddenInput().render(self.add_prefix(SHOWN), dump_shown(shown))
+        if self.errors and (dropped := [name for name in shown if name in self._dropped]):
+            html += forms.HiddenInput().render(self.add_prefix(DROPPED), " ".join(dropped))
+        return html
 
     def shown_input_if_first(self, name: str) -> SafeString:
         """The first field on a page brings the hidden input, so that no template can forget it."""
@@ -141,7 +162,10 @@ class SettingsForm(forms.Form):
         """Also ask for the secrets and files again, which the next page cannot contain."""
         super().add_error(field, error)
         for name, setting_input in self.setting_inputs.items():
-            if setting_input.is_write_only and setting_input.is_edited:
+            if not (setting_input.is_write_only and setting_input.is_editable):
+                continue
+            if setting_input.is_edited or name in self._dropped:
+                self._dropped.add(name)
                 note = _("Enter this again, because the page cannot keep it.")
                 self[name].help_text = setting_input.help_text_with(note)
 
@@ -182,8 +206,13 @@ class SettingsForm(forms.Form):
             if name not in self.cleaned_data:
                 continue
             value = self.cleaned_data[name]
-            if setting_input.is_edited or value != setting_input.base.unless_secret():
-                values[name] = value
+            if not setting_input.is_edited and value == setting_input.base.unless_secret():
+                continue
+            try:
+                # The project's own field may give another type, such as a Decimal for a float.
+                values[name] = setting_input.setting.clean(value)
+            except ValidationError as error:
+                self._add_setting_error(name, error)
         return values
 
     def _compare_with_present(self) -> None:
@@ -255,14 +284,33 @@ class SettingsForm(forms.Form):
 
     def _write(self, author: Author) -> int | None:
         plan = self._plan()
+        self.warnings = list(self._warnings_about_untouched(username_of(author.user)))
         if plan.is_empty:
             return None
         outcome = write(lambda: plan, author, partial(effects_without_rules, author.user))
-        self.warnings = distinct_texts(outcome.consequences)
+        self.warnings += distinct_texts(outcome.consequences)
         if outcome.waiting:
             raise outcome.waiting
         self._record_saved(outcome.index)
         return outcome.index
+
+    def _warnings_about_untouched(self, username: str) -> Iterator[str]:
+        """Name the inputs that look untouched, although the user may have meant to save them."""
+        for name, setting_input in self.setting_inputs.items():
+            if name in self._new_values or not setting_input.is_editable:
+                continue
+            label = self[name].label or label_of(name)
+            if setting_input.is_write_only:
+                if name in self._dropped:
+                    text = _("%s was not saved, because it was not entered again after the error.")
+                    yield text % label
+            elif setting_input.was_changed_since_shown(by=username):
+                # It may be an old tab too, so saving the input could undo that user's other work.
+                text = _(
+                    "%s was not saved, because you have changed it since this page was loaded. To "
+                    "change it back, reload the page first."
+                )
+                yield text % label
 
     def _record_saved(self, index: int) -> None:
         """Update the hidden input, because the view may show this form again."""
@@ -286,6 +334,18 @@ def settings_in(form_class: type[SettingsForm]) -> Mapping[str, Setting[Any]]:
         return {name: known_setting(name) for name in names}
     except InvalidCommandError as error:
         raise ImproperlyConfigured(f"{place}: {error}") from error
+
+
+def _log_ignored_options(form_class: type[SettingsForm]) -> None:
+    ignored = [name for name in _ONLY_IN_MODEL_FORM if hasattr(form_class.Meta, name)]
+    place = f"{form_class.__module__}.{form_class.__qualname__}"
+    if ignored and wants_hints() and _logged.begins(place):
+        logger.warning(
+            "%s ignores Meta.%s. A SettingsForm has the fields in Meta.fields. To give one of them "
+            "other options, declare that field in the class.",
+            place,
+            " and Meta.".join(ignored),
+        )
 
 
 def _needs_reason(setting: Setting[Any]) -> bool:

@@ -11,6 +11,7 @@ from django.contrib.auth.mixins import AccessMixin
 from django.core.exceptions import ValidationError
 from django.http import HttpRequest, HttpResponse, HttpResponseBase, HttpResponseRedirect
 from django.utils.translation import gettext as _
+from django.views.decorators.cache import never_cache
 from django.views.decorators.debug import sensitive_post_parameters
 from django.views.generic import FormView
 
@@ -43,6 +44,7 @@ class SettingsFormView(AccessMixin, FormView):  # type: ignore[type-arg]  # gene
     def as_view(cls, **initkwargs: Any) -> Callable[..., HttpResponseBase]:
         view = super().as_view(**initkwargs)
         view = sensitive_post_parameters()(view)  # the input may contain a secret
+        view = never_cache(view)  # Back must load the present values
         return exempt_from_atomic_requests(view)
 
     def has_permission(self) -> bool:
@@ -69,7 +71,7 @@ class SettingsFormView(AccessMixin, FormView):  # type: ignore[type-arg]  # gene
             form.add_error(None, error.messages)
         return self.form_invalid(form)
 
-    def form_valid(self, form: SettingsForm) -> HttpResponse:
+    def form_valid(self, form: Any) -> HttpResponse:  # Any, so that a subclass can name its form
         form.save(user=self.request.user)
         self._report_warnings(form)
         return super().form_valid(form)

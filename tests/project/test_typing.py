@@ -28,12 +28,22 @@ from enum import Enum
 from typing import Any
 
 from django import forms
+from django.http import HttpResponse
 from django.utils.translation import gettext_lazy
 from typing_extensions import assert_type
 
 from raft_config import approvals, config, exchange, proposals, rollouts
+from raft_config.forms import SettingsForm, SettingsFormView
 from raft_config.schema import Setting, Settings
 from raft_config.schema.files import StoredFile
+
+
+class ShopForm(SettingsForm): ...
+
+
+class ShopView(SettingsFormView):
+    def form_valid(self, form: ShopForm) -> HttpResponse:
+        return super().form_valid(form)
 
 
 class Mode(Enum):

@@ -220,3 +220,9 @@ def test_plain_dict_as_data_unticks_a_checkbox_and_keeps_a_file():
 
 def test_form_that_was_not_sent_has_no_edits():
     assert form_of("OPEN")().changed_data == []
+
+
+def test_error_about_initial_does_not_ask_for_a_field_that_is_declared():
+    with pytest.raises(ImproperlyConfigured, match="Remove `initial` from its field") as caught:
+        form_of("LIMIT", LIMIT=forms.IntegerField(initial=5))()
+    assert "declare" not in str(caught.value)

@@ -19,10 +19,11 @@ from raft_config.permissions import create_group_permissions
 
 from ...support.html_forms import read_form
 from ...support.project import ROOT
+from .conftest import saved, send
 
 PAGE = (ROOT / "docs/settings/forms.md").read_text("utf-8")
 FILE = re.compile(r"^```python\n# (\S+)\.py\n(.*?)^```", re.MULTILINE | re.DOTALL)
-TEMPLATE = re.search(r"```django\n(.*?)```", PAGE, re.DOTALL)[1]
+TEMPLATE, HTMX_TEMPLATE = re.findall(r"```django\n(.*?)```", PAGE, re.DOTALL)
 STAFF_ONLY = Conditional(False, {"staff": True})
 
 
@@ -33,6 +34,7 @@ def shop(settings, set_raft_config, tmp_path, monkeypatch, transactional_db):
     monkeypatch.setitem(admin.site._registry, User, admin.site.get_model_admin(User))
     for name in ("settings", "urls", "shop", "shop.views", "shop.api", "shop.admin"):
         monkeypatch.setitem(sys.modules, name, ModuleType(name))
+    monkeypatch.setenv("RAFT_KEY", "for the tests only, and long enough for that")
     for file, code in FILE.findall(PAGE):
         exec(code, vars(sys.modules[file.replace("/", ".")]))  # noqa: S102 - our own page
     views = sys.modules["shop.views"]
@@ -75,6 +77,30 @@ def test_page_does_not_give_a_flag_for_staff_to_everybody(client, ada):
     response = client.post("/settings/", inputs | {"BANNER": "Sale"}, follow=True)
     assert "The settings are saved." in response.text
     assert changes_after(index) == [("BANNER", "ada")]
+
+
+def test_page_is_not_kept_by_the_browser_and_warns_if_it_is_sent_again(client, ada):
+    grant(ada, "change_group_shop")
+    page = client.get("/settings/")
+    assert "no-store" in page["Cache-Control"]
+    inputs = read_form(page.text)
+    client.post("/settings/", inputs | {"MAX_ITEMS": "200"}, follow=True)
+    assert "Items in a basket was not saved" in client.post("/settings/", inputs, follow=True).text
+
+
+def test_only_a_clean_method_insists_on_an_untouched_value(shop):
+    assert saved(send(shop.ShopForm(), MAX_ITEMS="5")) == ["MAX_ITEMS"]
+    assert send(shop.LaunchForm(), MAX_ITEMS="6").errors == {"BANNER": ["Enter a banner."]}
+    assert saved(send(shop.LaunchForm(), BANNER="Sale")) == ["BANNER"]
+    assert saved(send(shop.LaunchForm(), MAX_ITEMS="6")) == ["MAX_ITEMS"]
+
+
+def test_checkbox_removes_a_secret_unless_a_new_one_is_entered(shop):
+    saved(send(shop.PaymentForm(), PAYMENT_KEY="first", remove_key="on"))
+    assert saved(send(shop.PaymentForm())) == []
+    assert config.PAYMENT_KEY == "first"
+    saved(send(shop.PaymentForm(), remove_key="on"))
+    assert config.PAYMENT_KEY == ""
 
 
 def test_page_requires_the_permission_to_change_each_of_its_settings(client, ada, shop):

@@ -1,12 +1,16 @@
 """The settings page of docs/settings/forms.md in a browser, also with django-crispy-forms."""
 
+import shutil
+from importlib.resources import files
+
 import pytest
 from django import forms
 
 from raft_config import Setting, config
 
 from ...app.forms.conftest import form_of
-from ...app.forms.test_page import TEMPLATE, shop  # noqa: F401 - a fixture
+from ...app.forms.test_page import HTMX_TEMPLATE, TEMPLATE, shop  # noqa: F401 - a fixture
+from .conftest import BINARIES, QUIET, Person
 from .test_inputs import AWKWARD, SIZES, changed_since, declare, site, stored, visit  # noqa: F401
 
 # ruff: noqa: F811 - the arguments are those fixtures
@@ -77,3 +81,47 @@ def test_old_tab_with_only_radio_buttons_undoes_nothing_and_shows_a_conflict(ope
     assert "Somebody else has changed this to “Large”." in save(person)
     assert "The settings are saved." in save(person)
     assert (config.CUP, config.BOX) == ("m", "l")
+
+
+@pytest.fixture
+def shop_settings(shop, visit, declare):
+    declare(BANNER=Setting(""), MAX_ITEMS=Setting(20), NEW_CHECKOUT=Setting(False))
+
+
+@pytest.mark.usefixtures("site", "shop_settings")
+@pytest.mark.parametrize("keeps_pages", [False, True], ids=["reloading", "back-forward cache"])
+def test_value_that_is_typed_again_after_back_is_saved(site, shop, visit, chromium, keeps_pages):
+    visit()  # creates the account
+    browser = chromium.browser_type.launch(
+        executable_path=next(filter(None, map(shutil.which, BINARIES))),
+        args=list(QUIET),
+        ignore_default_args=["--disable-back-forward-cache"] if keeps_pages else [],
+    )
+    with browser:
+        person = Person(browser, site, "a")
+        shop.ShopSettingsView.success_url = "/settings/?saved"
+        person.page.goto(f"{site.url('a')}settings/")
+        person.page.fill("[name=MAX_ITEMS]", "200")
+        save(person)
+        person.page.evaluate("history.back()")
+        person.page.wait_for_function("!location.search && document.readyState === 'complete'")
+        person.page.fill("[name=MAX_ITEMS]", "20")
+        assert "was not saved" not in save(person)
+    assert config.MAX_ITEMS == 20
+
+
+@pytest.mark.usefixtures("site", "shop_settings")
+@pytest.mark.parametrize("release", [2, 4])
+def test_flag_is_ticked_and_unticked_with_htmx(site, shop, visit, settings, release):
+    htmx = files(pytest.importorskip("django_htmx")) / f"static/django_htmx/htmx-{release}.min.js"
+    (folder,) = settings.TEMPLATES[0]["DIRS"]
+    (folder / "shop/settings.html").write_text(HTMX_TEMPLATE)
+    page = visit().page
+    page.goto(f"{site.url('a')}settings/")
+    page.add_script_tag(content=htmx.read_text("utf-8"))
+    for is_on in (True, False, True):
+        page.evaluate("document.forms[0].isOld = true")
+        page.click("[name=NEW_CHECKOUT]")
+        page.wait_for_function("!document.forms[0].isOld && !document.querySelector('.htmx-added')")
+        assert page.get_by_role("status").all_inner_texts() == ["The settings are saved."]
+        assert config.NEW_CHECKOUT is is_on
