@@ -17,14 +17,16 @@ from django.contrib import messages
 from django.contrib.auth import get_user_model
 from django.db import transaction
 from django.urls import NoReverseMatch, reverse
+from django.utils.functional import lazy
 from django.utils.html import format_html, format_html_join
+from django.utils.safestring import SafeString
 from django.utils.translation import gettext as _
 
 from .. import permissions
 from ..schema import label_of
 from ..writing.forecasting.missing_names import names_by_setting, quoted_names
 
-_PENDING: Final = "_raft_config_lost_names"
+_LOST: Final = "_raft_config_lost_names"
 """The attribute of the request that collects names, so that a bulk action gets one warning."""
 
 
@@ -51,42 +53,63 @@ def _kind_and_field(instance: Any) -> tuple[str, str]:
 
 
 def _warn_after_commit(request: Any, kind: str, name: str, using: str) -> None:
-    pending: dict[str, set[str]] = vars(request).setdefault(_PENDING, {})
-    pending.setdefault(kind, set()).add(name)
-
-    def warn_of_lost_names() -> None:
-        if kind in pending:
-            _warn(request, kind, pending.pop(kind))
-
-    transaction.on_commit(warn_of_lost_names, using, robust=True)
+    by_kind: dict[str, _LostNames] = vars(request).setdefault(_LOST, {})
+    lost = by_kind.setdefault(kind, _LostNames(request, kind))
+    lost.pending.add(name)
+    transaction.on_commit(lost.check_pending, using, robust=True)
 
 
-def _warn(request: Any, kind: str, lost_names: set[str]) -> None:
-    viewable = permissions.viewable(request.user)
-    affected = []
-    still_named: set[str] = set()
-    has_hidden_names = False
-    for setting, names in names_by_setting(kind).items():
-        if setting not in viewable or viewable[setting].is_secret:
-            # Do not compare: the warning would reveal who is in that setting.
-            has_hidden_names = True
-        elif names & lost_names:
-            affected.append(setting)
-            still_named |= names & lost_names
+class _LostNames:
+    """The users, or the groups, whose names one request has changed or deleted.
 
-    if affected:
+    An action may commit each row by itself. So a warning is added once, with a lazy text that also
+    has the names of the later commits.
+    """
+
+    def __init__(self, request: Any, kind: str) -> None:
+        self.pending: set[str] = set()
+        self._request = request
+        self._kind = kind
+        self._affected: dict[str, None] = {}
+        """The settings that still have one of the names, in order."""
+        self._still_named: set[str] = set()
+        self._unchecked: set[str] = set()
+
+    def check_pending(self) -> None:
+        lost_names = self.pending
+        if not lost_names:
+            return
+        self.pending = set()
+        had_affected = bool(self._affected)
+        had_unchecked = bool(self._unchecked)
+        viewable = permissions.viewable(self._request.user)
+        for setting, names in names_by_setting(self._kind).items():
+            if setting not in viewable or viewable[setting].is_secret:
+                # Do not compare: the warning would reveal who is in that setting.
+                self._unchecked |= lost_names
+            elif names & lost_names:
+                self._affected[setting] = None
+                self._still_named |= names & lost_names
+
+        if self._affected and not had_affected:
+            messages.warning(self._request, lazy(self._affected_warning, SafeString)())
+        if self._unchecked and not had_unchecked:
+            messages.warning(self._request, lazy(self._unchecked_warning, str)())
+
+    def _affected_warning(self) -> SafeString:
         text = _(
             "Live settings still name %s. Rules do not follow a rename or a deletion, so check "
             "these settings and their scheduled changes:"
         )
-        text %= quoted_names(sorted(still_named))
-        messages.warning(request, format_html("{} {}", text, _links(request, affected)))
-    if has_hidden_names:
+        text %= quoted_names(sorted(self._still_named))
+        return format_html("{} {}", text, _links(self._request, self._affected))
+
+    def _unchecked_warning(self) -> str:
         text = _(
             "Live settings that you may not view could still name %s. Ask one of their editors to "
             "check, because rules do not follow a rename or a deletion."
         )
-        messages.warning(request, text % quoted_names(sorted(lost_names)))
+        return text % quoted_names(sorted(self._unchecked))
 
 
 def _links(request: Any, settings: Iterable[str]) -> str:

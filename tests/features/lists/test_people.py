@@ -10,6 +10,7 @@ from django.db import connection, transaction
 from django.http import HttpResponse
 from django.test.utils import CaptureQueriesContext, isolate_apps
 from django.urls import ResolverMatch
+from django.utils.safestring import SafeString
 
 from raft_config import Conditional, Setting, config, rollouts
 from raft_config.admin import renames
@@ -69,6 +70,24 @@ def test_renaming_and_deleting_users_gives_one_warning_each(editor):
     warnings = delete(editor, "anna", "ben", "cyd")
     assert linked(warnings) == ["CART", "BETA"]
     assert "still name “ben”, “cyd”." in warnings[0]
+
+
+@pytest.mark.parametrize("codename", ["change_storedvalue", "change_group_flags"])
+def test_action_that_commits_each_rename_by_itself_gives_one_warning(monkeypatch, codename):
+    def anonymise(_admin, _request, users):
+        for user in users:
+            user.username = f"gone{user.pk}"
+            user.save()
+
+    monkeypatch.setattr(admin.site.get_model_admin(User), "actions", [anonymise])
+    config.update({"BETA": ["ann", "ben", "cyd"], "CHAT": FOR_BETA})
+    selected = list(User.objects.values_list("pk", flat=True))
+    eve = colleague(codename)
+    allowed = Permission.objects.get(codename="change_user")
+    User.objects.get(username="eve").user_permissions.add(allowed)
+    (warning,) = warnings_after(eve, "user/", {"action": "anonymise", "_selected_action": selected})
+    assert "still name “ann”, “ben”, “cyd”." in warning
+    assert isinstance(warning, SafeString) is (codename == "change_storedvalue")
 
 
 def test_names_count_that_are_not_in_force_now(editor, api, deploy):
