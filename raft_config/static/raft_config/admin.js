@@ -213,7 +213,7 @@ async function loadClusterWarning(note) {
 
 /* Messages that are too long to stay in view above the saved row are shown whole, and scroll away. */
 function releaseLongMessages() {
-  const messages = document.querySelector(".messagelist");
+  const messages = document.querySelector(".raft-messages");
   if (!messages || messages.scrollHeight <= messages.clientHeight) return;
   messages.classList.add("raft-long-messages");
   messages.scrollIntoView();

@@ -93,3 +93,29 @@ def test_axe_finds_nothing_and_nothing_is_wider_than_the_window(site, chromium, 
             found[name].append("no heading")
     ada.close()
     assert {name: problems for name, problems in found.items() if problems} == {}
+
+
+IS_UNCOVERED = """element => {
+    const box = element.getBoundingClientRect();
+    const found = document.elementFromPoint(box.x + box.width / 2, box.y + box.height / 2);
+    return element.contains(found);
+}"""
+
+
+@pytest.mark.parametrize(
+    ("site", "scheme", "width"),
+    LOOKS,
+    ids=[f"{theme or 'django'}-{scheme}-{width}" for theme, scheme, width in LOOKS],
+    indirect=["site"],
+)
+def test_message_and_saved_row_are_both_in_view_after_a_save(site, chromium, scheme, width):
+    ada = Person(chromium, site, "a", color_scheme=scheme, viewport={"width": width, "height": 700})
+    ada.edit("name=GOODS_SHOWN")
+    ada.save("name=GOODS_SHOWN", GOODS_SHOWN="4" if ada.value("GOODS_SHOWN") == "3" else "3")
+    ada.page.wait_for_function("document.querySelector('.raft-tabs').getBoundingClientRect().y < 0")
+    for seen in (".raft-undo", "#row-GOODS_SHOWN a"):
+        element = ada.page.locator(seen).first.element_handle()
+        ada.page.wait_for_function(IS_UNCOVERED, arg=element)
+    ada.page.evaluate("document.body.classList.add('fixed-header')")  # Jazzmin's navbar_fixed
+    ada.page.wait_for_function(IS_UNCOVERED, arg=ada.page.locator(".raft-undo").element_handle())
+    ada.close()

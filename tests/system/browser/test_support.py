@@ -89,11 +89,12 @@ def test_pasted_column_does_not_stick_to_an_item(visit, declare, item_type, key,
 
 
 def save_unknown_users(ada):
-    names = ", ".join(f"customer{number}" for number in range(12))
     ada.edit("name=PRESALE&text=1")
-    ada.page.fill("[name=if-0]", f"user is {names}")
+    for row in range(3):  # more than three names in a rule would share one warning
+        names = ", ".join(f"customer{row}{number}" for number in range(3))
+        ada.page.fill(f"[name=if-{row}]", f"user is {names}")
     ada.press("Save")
-    return ada.page.locator(".messagelist")
+    return ada.page.locator(".raft-messages")
 
 
 def test_long_warning_is_shown_whole_and_scrolls_away(visit):
