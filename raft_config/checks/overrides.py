@@ -1,10 +1,11 @@
-"""A hint for a test that tries to change a live setting with Django's `override_settings`."""
+"""Hints for a test that tries to change a live setting with `override_settings` or a fixture."""
 
 from __future__ import annotations
 
 import logging
 from functools import cache
 
+from ..compat import is_in_test_case
 from ..conf.loader import given_setting_names
 from ..schema.declarative import attributes, registry
 
@@ -25,4 +26,18 @@ def _warn_once(name: str) -> None:
         "Overriding the Django setting %(name)s does not change config.%(name)s. If the test is "
         "meant to change that, use override_config(%(name)s=...), from raft_config.testing.",
         {"name": name},
+    )
+
+
+def warn_if_fixture_is_ignored(alias: str) -> None:
+    """A process loads the values after a commit, which a `TestCase` never makes."""
+    if is_in_test_case(alias):
+        _warn_of_fixture_once()
+
+
+@cache
+def _warn_of_fixture_once() -> None:
+    logging.getLogger("raft_config").warning(
+        "A TestCase ignores the live settings in its fixtures. Leave raft_config out of the "
+        "fixture and call config.set() in setUpTestData, or use a TransactionTestCase."
     )

@@ -12,6 +12,7 @@ from django.db import IntegrityError, OperationalError, connections, transaction
 from django.test import TestCase
 
 from raft_config import Setting, approvals, compat, config, history, rollouts
+from raft_config.checks import overrides
 from raft_config.exceptions import AwaitingApprovalError, InvalidCommandError, StaleReadError
 from raft_config.flags import add_to_flag
 from raft_config.models import FileContent
@@ -333,3 +334,28 @@ def test_change_is_refused_if_django_ends_its_tests_in_another_way(db, roll_back
     other_django = mock.patch.object(TestCase, "_rollback_atomics", roll_back)
     with other_django, pytest.raises(InvalidCommandError, match="Use TransactionTestCase"):
         config.set("LIMIT", 3)
+
+
+def test_fixture_with_settings_is_logged_once_and_each_remedy_works(
+    transactional_db, tmp_path, caplog
+):
+    overrides._warn_of_fixture_once.cache_clear()
+    config.set("LIMIT", 77)
+    fixture = str(tmp_path / "site.json")
+    call_command("dumpdata", "raft_config", output=fixture, verbosity=0)
+    config.reset("LIMIT")
+
+    def expect(value):
+        def test(_case):
+            assert value == config.LIMIT
+
+        return test
+
+    run_twice(expect(3), setUpTestData=classmethod(lambda _cls: config.set("LIMIT", 3)))
+    call_command("loaddata", fixture, verbosity=0)  # as a TransactionTestCase does
+    assert config.LIMIT == 77
+    assert caplog.messages == []
+    config.reset("LIMIT")
+    run_twice(expect(20), fixtures=[fixture])
+    (message,) = caplog.messages
+    assert message.startswith("A TestCase ignores the live settings in its fixtures.")
