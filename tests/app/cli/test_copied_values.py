@@ -166,6 +166,16 @@ def test_dry_run_lists_what_another_import_does_not_repair(line, words):
 
 
 @pytest.mark.usefixtures("constance_site")
+def test_dry_run_has_one_note_for_the_assignments_of_a_file_which_leads_to_the_form():
+    code = ["from constance import config", "config.A = 1", "", "config.B = config.C = 2"]
+    notes = notes_on({"views.py": [*code, "setattr(config, name, 3)"], "tasks.py": code[:2]})
+    assert sorted(notes) == ["tasks.py:2", "views.py:2"]
+    assert notes["tasks.py:2"].endswith("to everybody.")
+    assert notes["views.py:2"].endswith("Other lines with an assignment: 4, 5.")
+    assert "use raft_config.forms.SettingsForm" in notes["views.py:2"]
+
+
+@pytest.mark.usefixtures("constance_site")
 def test_dry_run_lists_the_links_in_templates_and_names_a_page_that_exists():
     page = ["{# /admin/constance/ #}", "{% url 'admin:constance_config_changelist' %}"]
     notes = notes_on({"page.html": page})

@@ -470,3 +470,15 @@ def test_datetime_in_a_list_gets_a_note_unless_the_site_is_in_utc(
 def test_refusal_with_constance_installed_advises_to_correct_the_value_there(installed):
     MemoryBackend._storage["MAX_ITEMS"] = 101
     assert "Correct these values in constance" in by_hand().out
+
+
+@pytest.mark.parametrize("kind", [int, float, Decimal])
+def test_cleared_number_names_the_declaration_that_accepts_it(old_table, update_raft_config, kind):
+    update_raft_config(SETTINGS={"RATE": (kind(2), "A rate"), "WRONG": (2, "A number")})
+    old_table.fill(RATE="", WRONG="two")
+    ended = run(command="migrate")
+    assert ended.out.count("| None") == 1
+    assert f"declare it as Setting(..., type={kind.__name__} | None)." in ended.out
+    update_raft_config(SETTINGS={"RATE": Setting(kind(2), "A rate", type=kind | None)})
+    end_of_migrate()
+    assert config.RATE is None

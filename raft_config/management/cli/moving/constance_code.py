@@ -31,10 +31,27 @@ def uses_that_differ(file: SourceFile) -> Iterator[tuple[int, str]]:
 
 
 def _assignments(file: SourceFile) -> Iterator[tuple[int, str]]:
-    text = _(
-        "in raft_config, this assignment fails for an invalid value, and inside a transaction, as "
-        "with ATOMIC_REQUESTS. It enters the history even if the value stays the same."
-    )
+    """One note for all assignments of the file: a settings page may have dozens."""
+    lines = sorted(set(_lines_with_assignments(file)))
+    if not lines:
+        return
+    first, *others = lines
+    sentences = [
+        _(
+            "in raft_config, this assignment fails for an invalid value, and inside a transaction, "
+            "as with ATOMIC_REQUESTS. It enters the history even if the value stays the same."
+        ),
+        _(
+            "If it saves a form that was filled from config, use raft_config.forms.SettingsForm "
+            "instead. Otherwise saving gives the value of a rule, as for staff, to everybody."
+        ),
+    ]
+    if others:
+        sentences.append(_("Other lines with an assignment: %s.") % ", ".join(map(str, others)))
+    yield first, " ".join(sentences)
+
+
+def _lines_with_assignments(file: SourceFile) -> Iterator[int]:
     for node in file.nodes:
         match node:
             case (
@@ -42,7 +59,7 @@ def _assignments(file: SourceFile) -> Iterator[tuple[int, str]]:
                 | ast.Attribute(value=owner, attr="aset" | "__setattr__")
                 | ast.Call(func=ast.Name(id="setattr"), args=[owner, *_])
             ) if _CONSTANCE_CONFIG.fullmatch(file.dotted_path(owner)):
-                yield node.lineno, text
+                yield node.lineno
 
 
 def _receivers(file: SourceFile) -> Iterator[tuple[int, str]]:
@@ -91,7 +108,8 @@ def _object_listed_by(file: SourceFile, call: ast.Call) -> str:
 def _uses_of_constance_admin(file: SourceFile) -> Iterator[tuple[int, str]]:
     form_text = _(
         "this uses constance's form, which raft_config does not call. Move its checks to "
-        'validators or RAFT_CONFIG["CLEAN"].'
+        'validators or RAFT_CONFIG["CLEAN"]. For a page of your own, use '
+        "raft_config.forms.SettingsForm."
     )
     admin_text = _(
         "this uses constance's admin. raft_config has its own pages, where your changes "

@@ -5,7 +5,7 @@ from __future__ import annotations
 from argparse import ArgumentParser, Namespace
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
-from typing import Any
+from typing import Any, Final
 
 from django.core.exceptions import ValidationError
 from django.utils.translation import gettext as _
@@ -15,7 +15,7 @@ from ....conf.translation import localized_message
 from ....exceptions import noop
 from ....live import config
 from ....live.value_set import Loaded
-from ....schema import Conditional, SchemaError, declared
+from ....schema import Conditional, SchemaError, Setting, declared
 from ....schema.declarations import equals_default
 from ....state_machine import Origin
 from ....writing.answering.outcomes import WriteOutcome
@@ -24,6 +24,8 @@ from ....writing.planning.plan import ChangePlan
 from ..diffs import difference_data, difference_lines, skipped_lines
 from ..terminal import Exit, Terminal, one_line
 from ..write_options import catch_up, consequence_lines, plan_options, write
+
+_NUMBER_TYPES: Final = {"int": "int", "float": "float", "decimal": "Decimal"}
 
 
 def copy_options(parser: ArgumentParser) -> None:
@@ -165,7 +167,7 @@ def _plan(
             value = setting.clean(raw)
         except (SchemaError, ValidationError) as error:
             if not equals_default(setting, raw):
-                problems[name] = localized_message(error)
+                problems[name] = localized_message(error) + _advice_if_cleared(setting, raw)
             elif present[name] != setting.default:  # an invalid default cannot be stored
                 reset.append(name)
             continue
@@ -175,3 +177,15 @@ def _plan(
             values[name] = loaded.without_conditions(name, value) if had_rules else value
     expected = {name: loaded.index_of(name) for name in (*values, *reset)}
     return replace(plan, values=values, reset=tuple(reset), expected=expected), problems
+
+
+def _advice_if_cleared(setting: Setting[Any], raw: object) -> str:
+    """A sentence to append if somebody has emptied a number, which the other app has allowed."""
+    type_name = _NUMBER_TYPES.get(setting.kind_name)
+    if raw != "" or setting.nullable or type_name is None:
+        return ""
+    advice = _(
+        "The stored value is empty. To allow that, declare it as Setting(..., type=%s | None). "
+        "Your code then reads None."
+    )
+    return " " + advice % type_name
