@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import json
+import math
 import re
-from collections import Counter, deque
 from collections.abc import Callable, Iterator
 from difflib import SequenceMatcher
 from itertools import groupby
@@ -164,21 +164,30 @@ def _by_word(before: list[str], after: list[str], *, has_items: bool) -> list[Pa
 
 def _by_item(before: list[str], after: list[str]) -> Iterator[Part]:
     """Compare two long lists in one pass, where SequenceMatcher would take quadratic time."""
-    old = deque(before)
-    new = deque(after)
-    left_in_old = Counter(before)
-    in_new = set(after)
-    while old and new:
-        is_added = not left_in_old[new[0]] or new[0].strip() in ("", ",")
-        if old[0] == new[0]:
-            new.popleft()
-            kind = SAME
-        elif is_added and old[0] in in_new:
-            yield Part(NEW, new.popleft())
-            continue
+    old_places = _places_of_items(before)
+    new_places = _places_of_items(after)
+    old = new = 0
+    while old < len(before) and new < len(after):
+        if before[old] == after[new]:
+            yield Part(SAME, before[old])
+            old += 1
+            new += 1
+        # Of the two, mark the one that comes later in the other list, or is missing there.
+        elif _distance(before[old], new_places, new) >= _distance(after[new], old_places, old):
+            yield Part(OLD, before[old])
+            old += 1
         else:
-            kind = OLD
-        left_in_old[old[0]] -= 1
-        yield Part(kind, old.popleft())
-    yield Part(OLD, "".join(old))
-    yield Part(NEW, "".join(new))
+            yield Part(NEW, after[new])
+            new += 1
+    yield Part(OLD, "".join(before[old:]))
+    yield Part(NEW, "".join(after[new:]))
+
+
+def _places_of_items(pieces: list[str]) -> dict[str, int]:
+    """Separators are left out, because they stand everywhere."""
+    return {piece: place for place, piece in enumerate(pieces) if piece.strip(", \n")}
+
+
+def _distance(piece: str, places: dict[str, int], start: int) -> float:
+    place = places.get(piece, -1)
+    return place - start if place >= start else math.inf

@@ -139,8 +139,8 @@ def test_long_lists_are_compared_item_by_item(seed):
     added = [f"n{number}" for number in range(5)]
     for name in added:
         new.insert(chance.choice([0, 7, 8, 300, len(new)]), name)
-    moved = new.pop(20)
-    new.insert(chance.choice([400, len(new)]), moved)
+    moved = new.pop(200)
+    new.insert(chance.choice([0, 100, 400, len(new)]), moved)
     new.append("last")
 
     parts = difference(", ".join(old), ", ".join(new), items_in)
