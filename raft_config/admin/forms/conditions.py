@@ -102,22 +102,37 @@ class ConditionsForm(EditorForm):
         """
         stored_texts = {text for text, _value in stored_cases.values()}
         first = []
+        lists = []
+        others = []
         for number in numbers:
-            if number in stored_cases:
-                continue
-            condition = typed_condition(self.posted.get(IF + number, ""))
-            if condition is None or str(condition) in stored_texts:
-                continue
-            if self._belongs_first(condition, number):
+            condition = None if number in stored_cases else self._typed_condition(number)
+            if condition is None or str(condition) in stored_texts or not names_users(condition):
+                others.append(number)
+            elif self._is_exception(number):
                 first.append(number)
-        return first + [number for number in numbers if number not in first]
+            else:
+                lists.append(number)
+        # A named list stays below the exceptions from it.
+        place = 0
+        for position, number in enumerate(others, 1):
+            if self._is_exception(number):
+                place = position
+        return first + others[:place] + lists + others[place:]
 
-    def _belongs_first(self, condition: Condition, number: str) -> bool:
-        """A named list stays below the exceptions from it, unless it keeps its users out."""
+    def _typed_condition(self, number: str) -> Condition | None:
+        return typed_condition(self.posted.get(IF + number, ""))
+
+    def _is_exception(self, number: str) -> bool:
+        """Whether the row names single users, or keeps visitors out. The same is in rules.js."""
+        condition = self._typed_condition(number)
+        if condition is None:
+            return False
         if names_single_users(condition):
             return True
-        is_unticked = THEN + number not in self.posted
-        return names_users(condition) and self.setting.is_flag and is_unticked
+        value = self.posted.get(THEN + number)
+        if self.setting.is_flag:
+            return value is None
+        return value is not None and value in ("", "0", self.posted.get(VALUE + self.name))
 
     def _row(self, number: str, text: str, value: Any) -> dict[str, forms.Field]:
         field = field_of(self.name, self.setting, value, THEN + number, self.posted)

@@ -39,16 +39,31 @@ class _Rule(NamedTuple):
     value: str
     """As a string, because True == 1 in Python."""
     keeps_out: bool
-    """Whether it turns a flag off, or gives another setting its base value."""
+    """Whether it gives off, zero or nothing, or the base value of a setting that is not a flag."""
 
 
 def overridden_rules(
     conditional: Conditional, exceptions: Collection[Condition] = ()
 ) -> Iterator[tuple[Condition, Condition]]:
-    """Yield each rule for named users with an earlier rule that may give them another value.
+    """Yield each rule for named users with an earlier rule that may override it by mistake.
 
     `exceptions` are further rules to treat in that way.
     """
+    for rule, rivals in _with_earlier_rivals(conditional, exceptions):
+        for earlier in rivals:
+            if not _is_meant_to_come_first(earlier, rule):
+                yield rule.condition, earlier.condition
+                break
+
+
+def order_matters(conditional: Conditional) -> bool:
+    """Whether an earlier rule may give named users another value, by mistake or not."""
+    return any(rivals for _rule, rivals in _with_earlier_rivals(conditional, exceptions=()))
+
+
+def _with_earlier_rivals(
+    conditional: Conditional, exceptions: Collection[Condition]
+) -> Iterator[tuple[_Rule, list[_Rule]]]:
     try:
         rules = _rules_of(conditional)
     except SchemaError:  # a preview runs before validation, which reports the error
@@ -59,29 +74,30 @@ def overridden_rules(
         if not names_users(rule.condition) and rule.condition not in exceptions:
             broad.append(rule)
             continue
-        for earlier in broad[:MAX_COMPARED] + named[:MAX_COMPARED]:
-            if earlier.value == rule.value or is_disjoint(earlier.condition, rule.condition):
-                continue
-            if not _is_meant_to_come_first(earlier, rule):
-                yield rule.condition, earlier.condition
-                break
+        compared = broad[:MAX_COMPARED] + named[:MAX_COMPARED]
+        yield rule, [earlier for earlier in compared if _is_rival(earlier, rule)]
         named.append(rule)
 
 
 def _rules_of(conditional: Conditional) -> list[_Rule]:
-    is_flag = isinstance(conditional.value, bool)
-    kept_out = repr(False if is_flag else conditional.value)
-    return [
-        _Rule(condition, repr(value), keeps_out=repr(value) == kept_out)
-        for _text, condition, value in conditional.rules
-    ]
+    rules = []
+    for _text, condition, value in conditional.rules:
+        gives_base = repr(value) == repr(conditional.value)
+        keeps_out = not value or (gives_base and value is not True)
+        rules.append(_Rule(condition, repr(value), keeps_out))
+    return rules
+
+
+def _is_rival(earlier: _Rule, later: _Rule) -> bool:
+    if earlier.value == later.value or is_disjoint(earlier.condition, later.condition):
+        return False
+    return not is_within(earlier.condition, later.condition)  # a narrower rule is an exception
 
 
 def _is_meant_to_come_first(earlier: _Rule, later: _Rule) -> bool:
-    if is_within(earlier.condition, later.condition):  # a narrower rule
-        return True
     if names_single_users(later.condition):  # only a blocklist ranks above these
-        return earlier.keeps_out and bool(earlier.condition.segments)
+        has_list = any(clause.operator == LISTED_IN for clause in earlier.condition.clauses)
+        return earlier.keeps_out and has_list
     if earlier.keeps_out or names_single_users(earlier.condition):
         return True
     # Of two named lists, as for two tiers, either may come first.

@@ -12,7 +12,7 @@ from django.utils.translation import ngettext
 from ..wording import isolated
 from .conditional import Conditional, parse_condition
 from .localized import any_of, for_each, joined
-from .named_users import overridden_rules
+from .named_users import order_matters
 from .phrases import audience
 
 MAX_NAMED: Final = 3
@@ -26,7 +26,7 @@ def flag_summary(flag: Conditional) -> str:
         cases.pop()
     if not cases:
         return _("On for everybody") if flag.value else _("Off for everybody")
-    if any(overridden_rules(flag)):
+    if order_matters(flag):
         return capfirst(_in_order(flag, lambda is_on: _("on") if is_on else _("off")))
     differing = [text for text, value in cases if value != flag.value]
     exceptions = [text for text, value in cases if value == flag.value]
@@ -54,7 +54,7 @@ def cases_summary(conditional: Conditional, write: Callable[[Any], str]) -> str:
         )
         who = audiences([text for text, _value in conditional.cases])
         return line % {"value": write(conditional.value), "who": who}
-    if any(overridden_rules(conditional)):
+    if order_matters(conditional):
         return _in_order(conditional, write)
     cases = (
         _("%(value)s for %(who)s") % {"value": write(value), "who": audiences([text])}

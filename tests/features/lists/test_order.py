@@ -6,6 +6,7 @@ import pytest
 
 from raft_config import Conditional, config, rollouts
 from raft_config.history.states import current_state
+from raft_config.schema import brief, declared
 from raft_config.schema.conditions.named_users import overridden_rules
 from raft_config.writing.planning.plan import ChangePlan
 from tests.app.admin.test_visitors import typed
@@ -58,12 +59,16 @@ def test_exception_above_a_list_gets_no_advice(rules):
         ({"user listed in BETA": 20, "user listed in BLOCKED": 30}, []),
         ({"user is ann": 30, "user listed in BETA": 20}, []),
         ({"staff": 10, "user listed in BETA": 20}, []),
+        ({"staff": 0, "user listed in BETA": 20}, []),
+        ({"user listed in BLOCKED": 0, "user is ann": 20}, []),
+        ({"user not listed in BETA": 0, "user is ann": 20}, ["user is ann"]),
+        ({"user listed in BETA": 20, "user listed in BLOCKED": 0}, ["user listed in BLOCKED"]),
         ({"staff": 30, "user listed in BETA": 20}, ["user listed in BETA"]),
         ({"user listed in BETA": 20, "user is ann": 30}, ["user is ann"]),
         ({"user listed in BETA": 20, "user listed in BLOCKED": 10}, ["user listed in BLOCKED"]),
     ],
 )
-def test_base_value_counts_as_keeping_out_of_another_setting(rules, moved):
+def test_zero_and_the_base_value_of_a_number_keep_visitors_out(rules, moved):
     assert [str(rule) for rule, _earlier in overridden_rules(Conditional(10, rules))] == moved
 
 
@@ -88,3 +93,25 @@ def test_typed_list_stays_below_exclusions_and_a_typed_blocklist_goes_first(edit
     rules = [("user is ann", None), ("user listed in BETA", "on"), ("user listed in BLOCKED", None)]
     editor.post(page("CHAT"), typed(editor, "CHAT", *rules))
     assert list(current_state("CHAT").cases) == [BLOCKLIST, EXCLUSION, TESTERS]
+
+
+@pytest.mark.parametrize(
+    ("stored", "value", "place"),
+    [
+        ({"staff": 50, "user listed in BETA": 50}, 20, 0),
+        ({"group is X": 0, "staff": 50}, 20, 1),
+        ({"staff": 50, "group is X": 10, "10 %": 30}, 20, 2),
+        ({"user is ann": 99, "staff": 50}, 20, 1),
+        ({"user is ann": 99, "staff": 50}, 0, 0),
+    ],
+)
+def test_typed_list_of_a_number_goes_up_to_the_last_exception(editor, stored, value, place):
+    config.LIMIT = Conditional(10, stored)
+    new_rule = ("user listed in BLOCKED", value)
+    editor.post(page("LIMIT"), typed(editor, "LIMIT", *stored.items(), new_rule, ("", 10)))
+    assert current_state("LIMIT").cases.index(new_rule) == place
+
+
+def test_summary_keeps_the_order_also_if_that_is_intended():
+    flag = Conditional(False, [("user is ben", True), BLOCKLIST, TESTERS])
+    assert brief(declared()["CHAT"], flag).startswith("On for ben, else off for")

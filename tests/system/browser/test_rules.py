@@ -180,6 +180,23 @@ def test_new_named_list_stays_below_exclusions_unless_it_turns_the_flag_off(visi
     assert latest().conditional["CHECKOUT"].cases[1] == ("user listed in BETA", True)
 
 
+def test_new_named_list_of_a_number_goes_up_to_the_last_exception(visit, declare):
+    declare(LIMIT=Setting(10), BETA=Setting([], type=list[str], segment=True))
+    config.LIMIT = Conditional(10, {"superuser": 0, "staff": 10, "5 %": 50})
+    ada = visit()
+    ada.edit("name=LIMIT")
+    add_rule(ada, "User")
+    row = ada.page.locator("[data-raft-rules] tr:has(:focus)")
+    row.get_by_label("Comparison").select_option("listed in")
+    row.get_by_label("Compared with").select_option("BETA")
+
+    def place_with(value):
+        row.locator("[name^=then-]").fill(value)
+        return row.evaluate("row => row.rowIndex")
+
+    assert [place_with("20"), place_with("0"), place_with("30"), place_with("10")] == [3, 1, 3, 1]
+
+
 def test_button_that_removes_a_name_stays_beside_it_at_each_width(visit, declare):
     declare(CHECKOUT=Setting(default=False))
     config.CHECKOUT = Conditional(value=False, when={"user is one of a, b, c, d, e": True})
