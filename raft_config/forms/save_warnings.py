@@ -5,7 +5,6 @@ Many consequences quote rules. So only the kinds that are named here are shown.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from dataclasses import replace
 from typing import Final
 
@@ -16,7 +15,7 @@ from ..live.cache import latest
 from ..schema import label_of
 from ..writing.answering.outcomes import Writable
 from ..writing.answering.replay import Replay
-from ..writing.forecasting.consequences import Consequence, ConsequenceKind, Effects
+from ..writing.forecasting.consequences import ConsequenceKind, Effects
 
 _WORDING: Final = Wording(name=label_of, advises_switch_off=False)
 _QUOTE_NO_RULE: Final = (
@@ -44,7 +43,3 @@ def effects_without_rules(user: object, plan: Writable | Replay) -> Effects:
             if reader and not has_rules:
                 warnings.append(consequence)
     return Effects([], warnings)
-
-
-def distinct_texts(warnings: Iterable[Consequence]) -> list[str]:
-    return list(dict.fromkeys(warning.text for warning in warnings))

@@ -13,8 +13,11 @@ from django.utils.html import conditional_escape
 from django.utils.safestring import SafeString
 
 from ..history import records
+from ..history.decoding import Change
+from ..live.setting_state import state_in
 from ..schema import label_of
 from ..schema.strict_json import UnreadableValue
+from ..state_machine import Origin
 from .base_values import BaseValue
 from .inputs import field_of, is_sent_as_shown
 from .shown import Shown, decode_shown
@@ -123,7 +126,8 @@ class SettingInput:
         for change in records.changes(names=[self.name], after_index=self.shown.index):
             if change.new_text is None and not self.shown.index:
                 return False  # a default has no index, so the page may be from after this reset
-            if change.user == by:
+            is_timed = change.origin in (Origin.SCHEDULE, Origin.EXPIRY)
+            if change.user == by and not is_timed and _alters_base_value(change):
                 return True
         return False
 
@@ -153,6 +157,12 @@ class SettingInput:
         if self.is_edited:  # a conflict is reported once, and the next save goes ahead
             self.shown = present.as_shown()
         return "" if present.is_stored(value) else present.conflict_with(earlier)
+
+
+def _alters_base_value(change: Change) -> bool:
+    old = state_in(change.name, change.old_text)
+    new = state_in(change.name, change.new_text)
+    return repr(old.value) != repr(new.value)
 
 
 def _initial_error(name: str) -> ImproperlyConfigured:

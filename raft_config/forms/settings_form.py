@@ -8,7 +8,7 @@ is compared, never what somebody may see or change.
 from __future__ import annotations
 
 import logging
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from functools import partial
 from typing import Any, Final
 
@@ -36,7 +36,7 @@ from ..writing.sending.delivery import catch_up_to_plan
 from .base_values import BaseValue
 from .bound_field import NeverRequiredBoundField
 from .inputs import with_plain_line_ends
-from .save_warnings import distinct_texts, effects_without_rules
+from .save_warnings import effects_without_rules
 from .setting_input import SettingInput
 from .shown import dump_shown, load_shown
 
@@ -102,6 +102,8 @@ class SettingsForm(forms.Form):
         self._is_outdated = page is None
         self._dropped = set(str(self.data.get(self.add_prefix(DROPPED), "")).split())
         """The secrets and files that were entered before an error. The page could not keep them."""
+        self._unsaved = set(self._dropped)
+        """Those, and the ones that were entered this time, until the form is saved."""
         _log_ignored_options(type(self))
         stored = latest().stored
         self.setting_inputs: dict[str, SettingInput] = {}
@@ -148,7 +150,7 @@ class SettingsForm(forms.Form):
             if setting_input.is_editable:
                 shown[name] = setting_input.shown
         html = forms.HiddenInput().render(self.add_prefix(SHOWN), dump_shown(shown))
-        if self.errors and (dropped := [name for name in shown if name in self._dropped]):
+        if dropped := [name for name in shown if name in self._unsaved]:
             html += forms.HiddenInput().render(self.add_prefix(DROPPED), " ".join(dropped))
         return html
 
@@ -165,7 +167,6 @@ class SettingsForm(forms.Form):
             if not (setting_input.is_write_only and setting_input.is_editable):
                 continue
             if setting_input.is_edited or name in self._dropped:
-                self._dropped.add(name)
                 note = _("Enter this again, because the page cannot keep it.")
                 self[name].help_text = setting_input.help_text_with(note)
 
@@ -191,6 +192,9 @@ class SettingsForm(forms.Form):
         if not self.is_bound:
             return
         self.cleaned_data.pop(SHOWN, None)
+        for name, setting_input in self.setting_inputs.items():
+            if setting_input.is_write_only and setting_input.is_edited:
+                self._unsaved.add(name)
         if self._is_outdated:
             self.add_error(None, _("This page is out of date."))
             self.add_error(None, _("Check what is below, and save again."))
@@ -284,15 +288,21 @@ class SettingsForm(forms.Form):
 
     def _write(self, author: Author) -> int | None:
         plan = self._plan()
-        self.warnings = list(self._warnings_about_untouched(username_of(author.user)))
+        self._warn(self._warnings_about_untouched(username_of(author.user)))
         if plan.is_empty:
+            self._unsaved.clear()
             return None
         outcome = write(lambda: plan, author, partial(effects_without_rules, author.user))
-        self.warnings += distinct_texts(outcome.consequences)
+        self._unsaved.clear()
+        self._warn(consequence.text for consequence in outcome.consequences)
         if outcome.waiting:
             raise outcome.waiting
         self._record_saved(outcome.index)
         return outcome.index
+
+    def _warn(self, texts: Iterable[str]) -> None:
+        """Keep the earlier warnings: a view may save, and then call `super().form_valid`."""
+        self.warnings = list(dict.fromkeys([*self.warnings, *texts]))
 
     def _warnings_about_untouched(self, username: str) -> Iterator[str]:
         """Name the inputs that look untouched, although the user may have meant to save them."""

@@ -10,8 +10,8 @@ from django.contrib import messages
 from django.contrib.auth.mixins import AccessMixin
 from django.core.exceptions import ValidationError
 from django.http import HttpRequest, HttpResponse, HttpResponseBase, HttpResponseRedirect
+from django.utils.cache import add_never_cache_headers
 from django.utils.translation import gettext as _
-from django.views.decorators.cache import never_cache
 from django.views.decorators.debug import sensitive_post_parameters
 from django.views.generic import FormView
 
@@ -44,7 +44,6 @@ class SettingsFormView(AccessMixin, FormView):  # type: ignore[type-arg]  # gene
     def as_view(cls, **initkwargs: Any) -> Callable[..., HttpResponseBase]:
         view = super().as_view(**initkwargs)
         view = sensitive_post_parameters()(view)  # the input may contain a secret
-        view = never_cache(view)  # Back must load the present values
         return exempt_from_atomic_requests(view)
 
     def has_permission(self) -> bool:
@@ -54,7 +53,12 @@ class SettingsFormView(AccessMixin, FormView):  # type: ignore[type-arg]  # gene
     def dispatch(self, request: HttpRequest, *args: Any, **kwargs: Any) -> HttpResponseBase:
         if not self.has_permission():
             return self.handle_no_permission()
-        return super().dispatch(request, *args, **kwargs)
+        response = super().dispatch(request, *args, **kwargs)
+        # Back must load the present values. But a browser cannot load the answer to a POST again,
+        # and would show an error instead.
+        if request.method != "POST":
+            add_never_cache_headers(response)
+        return response
 
     def post(self, request: HttpRequest, *args: Any, **kwargs: Any) -> HttpResponse:
         form = self.get_form()

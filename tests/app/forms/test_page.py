@@ -84,6 +84,8 @@ def test_page_is_not_kept_by_the_browser_and_warns_if_it_is_sent_again(client, a
     page = client.get("/settings/")
     assert "no-store" in page["Cache-Control"]
     inputs = read_form(page.text)
+    with_error = client.post("/settings/", inputs | {"MAX_ITEMS": "x"})
+    assert "Cache-Control" not in with_error  # or Back would end on the browser's error page
     client.post("/settings/", inputs | {"MAX_ITEMS": "200"}, follow=True)
     assert "Items in a basket was not saved" in client.post("/settings/", inputs, follow=True).text
 

@@ -7,7 +7,7 @@ from django import forms
 from django.core.files.uploadedfile import SimpleUploadedFile
 from django.core.validators import MaxValueValidator
 
-from raft_config import Conditional, Setting, compat, config
+from raft_config import Conditional, Setting, compat, config, proposals
 from raft_config.conf.problem_log import OngoingProblems
 from raft_config.forms import settings_form
 
@@ -61,6 +61,23 @@ def test_old_tab_is_not_alarmed_by_a_colleague_or_by_the_users_own_past():
     assert warnings_after(send(Form(), tab, OPEN=None)) == []
 
 
+def test_users_own_rule_or_timed_change_is_no_reason_for_a_warning():
+    tab = str(Form())
+    config.set("LIMIT", Conditional(10, {"staff": 5}), user="ada")
+    config.set("LIMIT", 40, user="bob")
+    proposals.propose({"BANNER": "Sale"}, user="ada", origin="schedule")
+    assert warnings_after(send(Form(), tab, OPEN=None)) == []
+
+
+def test_second_call_of_save_keeps_the_warnings():
+    page = str(Form())
+    config.set("BANNER", "Hi", user="ada")
+    form = send(Form(), page, KEY="key ")
+    first = list(warnings_after(form))
+    assert len(first) == 2
+    assert warnings_after(form) == first
+
+
 def test_page_that_has_the_present_value_again_gets_no_warning():
     tab = str(Form())
     config.set("LIMIT", 30, user="ada")
@@ -102,6 +119,19 @@ def test_secret_that_is_entered_again_needs_no_warning():
     assert warnings_after(send(failed, **{"shop-LIMIT": "10"})) == [NOT_ENTERED % "KEY"]
     assert warnings_after(send(failed, **{"shop-LIMIT": "10", "shop-KEY": "new"})) == []
     assert config.KEY == "new"
+
+
+def test_secret_is_also_missed_if_another_form_of_the_page_had_the_error():
+    valid_but_unsaved = send(Form(), KEY="new")
+    assert valid_but_unsaved.is_valid()
+    again = send(valid_but_unsaved)
+    assert warnings_after(again) == [NOT_ENTERED % "KEY"]
+    assert warnings_after(send(again)) == []
+
+
+def test_hidden_input_can_be_read_before_the_form_is_ready_to_validate():
+    form = send(form_of("KEY", clean=lambda _form: 1 / 0)(), KEY="new")
+    assert "raft-config-shown" in form.shown_input
 
 
 def test_error_without_a_secret_leads_to_no_warning():
