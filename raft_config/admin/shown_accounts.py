@@ -48,10 +48,12 @@ def shown_accounts(site: admin.AdminSite, request: HttpRequest) -> Accounts:
 
 def shows_page_of(user: Any, user_admin: Any, request: HttpRequest) -> bool:
     """Whether the user admin would open this account. These are the steps of its own view."""
+    is_shown = False
     with _logging_failure(user_admin):
         listed = user_admin.get_object(request, str(user.pk))
-        return listed is not None and bool(user_admin.has_view_permission(request, listed))
-    return False
+        if listed is not None:
+            is_shown = bool(user_admin.has_view_permission(request, listed))
+    return is_shown
 
 
 def _user_admins(site: admin.AdminSite) -> list[Any]:

@@ -15,7 +15,7 @@ from django.core.exceptions import PermissionDenied, ValidationError
 from django.http import HttpRequest, JsonResponse
 from django.utils.translation import gettext as _
 
-from .. import permissions
+from ..live.visible_accounts import accounts_for
 from .shown_accounts import shows_page_of
 
 MAX_USERS: Final = 20
@@ -28,7 +28,7 @@ class UserSearchForm(forms.Form):
 def searchable_user_admin(site: AdminSite, request: HttpRequest) -> Any:
     """The site's ModelAdmin for users; None unless it has a search that the reader may use."""
     model = get_user_model()
-    if not (site.is_registered(model) and permissions.sees_users(request.user)):
+    if not (site.is_registered(model) and accounts_for(request.user).lists):
         return None
     user_admin = site.get_model_admin(model)
     if user_admin.has_view_permission(request) and user_admin.get_search_fields(request):

@@ -38,6 +38,7 @@ def warn_if_fixture_is_ignored(alias: str) -> None:
 @cache
 def _warn_of_fixture_once() -> None:
     logging.getLogger("raft_config").warning(
-        "A TestCase ignores the live settings in its fixtures. Leave raft_config out of the "
-        "fixture and call config.set() in setUpTestData, or use a TransactionTestCase."
+        "A TestCase ignores the live settings in its fixtures, until it changes a setting. Leave "
+        "raft_config out of the fixture and call config.set() in setUpTestData, or use a "
+        "TransactionTestCase."
     )

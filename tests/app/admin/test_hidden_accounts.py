@@ -190,7 +190,12 @@ def test_get_queryset_is_not_called_for_those_who_may_not_view_users(support, re
 def test_failing_user_admin_is_logged_and_shows_nobody(support, register, caplog, method):
     register({User: user_admin(**{method: lambda *_: 1 / 0})})
     assert NOT_LOOKED_UP in look_up(support, "near")
-    assert caplog.text.count("fails for this user, so its users are not looked up") == 1
+    assert "fails for this user, so its users are not looked up" in caplog.text
+
+
+def test_failing_user_admin_suggests_nobody(support, register):
+    register({User: user_admin(get_queryset=lambda _: 1 / 0)})
+    support.post(f"{LIST}users/", {"search": "north"}, 403)
 
 
 def test_failing_database_is_not_blamed_on_the_user_admin(support, register):

@@ -358,4 +358,4 @@ def test_fixture_with_settings_is_logged_once_and_each_remedy_works(
     config.reset("LIMIT")
     run_twice(expect(20), fixtures=[fixture])
     (message,) = caplog.messages
-    assert message.startswith("A TestCase ignores the live settings in its fixtures.")
+    assert message.startswith("A TestCase ignores the live settings in its fixtures, until")
