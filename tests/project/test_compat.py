@@ -237,7 +237,7 @@ def test_rows_are_the_same_only_with_the_same_table_and_filter():
     assert compat.has_same_rows(users, users.annotate(count=Count("groups")).order_by("email"))
     assert compat.has_same_rows(users.filter(is_active=True), users.filter(is_active=True))
     staff = users.filter(is_staff=True)
-    for other in (staff, users.none(), staff.union(staff), Group.objects.all()):
+    for other in (staff, users.none(), users.intersection(staff), Group.objects.all()):
         assert not compat.has_same_rows(users, other)
         assert not compat.has_same_rows(other, users)
 

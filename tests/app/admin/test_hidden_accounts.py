@@ -170,12 +170,16 @@ def test_without_a_user_admin_the_permission_decides(support, register):
     assert "the revenue is 52" in look_up(support, "faraway")
 
 
-def test_site_without_users_asks_the_default_site(support, register, rf):
+def test_own_site_asks_the_default_site_only_if_it_has_no_user_admin(support, register, rf):
     register({User: RegionalAdmin})
     request = rf.get("/")
     request.user = User.objects.get(username="eve")
-    accounts = shown_accounts.shown_accounts(admin.AdminSite(), request)
+    site = admin.AdminSite()
+    accounts = shown_accounts.shown_accounts(site, request)
     assert [user.username for users in accounts.lists for user in users] == ["near", "eve"]
+    site.register(User, UserAdmin)
+    assert shown_accounts.shown_accounts(site, request).is_complete
+    site.unregister(User)  # the system checks of later tests may still find this site
 
 
 def test_get_queryset_is_not_called_for_those_who_may_not_view_users(support, register, caplog):

@@ -474,8 +474,9 @@ def test_refusal_with_constance_installed_advises_to_correct_the_value_there(ins
 
 @pytest.mark.parametrize("kind", [int, float, Decimal])
 def test_cleared_number_names_the_declaration_that_accepts_it(old_table, update_raft_config, kind):
-    update_raft_config(SETTINGS={"RATE": (kind(2), "A rate"), "WRONG": (2, "A number")})
-    old_table.fill(RATE="", WRONG="two")
+    others = {"WRONG": (2, "A number"), "DAY": (dt.date(2030, 1, 1), "Not a number")}
+    update_raft_config(SETTINGS={"RATE": (kind(2), "A rate"), **others})
+    old_table.fill(RATE="", WRONG="two", DAY="")
     ended = run(command="migrate")
     assert ended.out.count("| None") == 1
     assert f"declare it as Setting(..., type={kind.__name__} | None)." in ended.out

@@ -135,7 +135,9 @@ def test_hidden_input_can_be_read_before_the_form_is_ready_to_validate():
 
 
 def test_error_without_a_secret_leads_to_no_warning():
-    assert warnings_after(send(send(Form(), LIMIT="x"), LIMIT="5")) == []
+    failed = send(Form(), LIMIT="x")
+    assert settings_form.DROPPED not in str(failed)
+    assert warnings_after(send(failed, LIMIT="5")) == []
 
 
 def test_field_that_the_form_has_removed_is_never_named():

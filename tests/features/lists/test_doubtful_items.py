@@ -6,7 +6,7 @@ import logging
 import pytest
 from django.contrib.auth.models import Group, User
 
-from raft_config import Conditional, compat, config
+from raft_config import Conditional, Setting, compat, config
 from raft_config.conf.problem_log import OngoingProblems
 from raft_config.writing.forecasting.doubtful_items import doubts_about
 from tests.app.admin.conftest import text_of
@@ -85,11 +85,13 @@ def test_each_interface_warns_and_stores_the_items_as_they_are(save, editor, api
     assert items == config.BLOCKED
 
 
-def test_item_that_is_stored_already_is_named_only_by_the_doctor():
-    config.update({"BLOCKED": ["", "*@spam.example"], "IDS": [1]})
+def test_item_that_is_stored_already_is_named_only_by_the_doctor(deploy):
+    deploy(PATTERNS=Setting([], type=list[str]))  # not a named list, so it may have wildcards
+    config.update({"BLOCKED": ["", "*@spam.example"], "PATTERNS": ["*.png"]})
     assert warnings_of(BLOCKED=["", "*@spam.example", "ann"]) == []
     ended = run(command="raft_doctor")
     assert f"{EMPTY} {WILDCARD}" in " ".join(ended.out.split())
+    assert "PATTERNS" not in ended.out
     assert ended.code == 0
 
 

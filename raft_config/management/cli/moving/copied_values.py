@@ -182,7 +182,7 @@ def _plan(
 def _advice_if_cleared(setting: Setting[Any], raw: object) -> str:
     """A sentence to append if somebody has emptied a number, which the other app has allowed."""
     type_name = _NUMBER_TYPES.get(setting.kind_name)
-    if raw != "" or setting.nullable or type_name is None:
+    if raw != "" or type_name is None:
         return ""
     advice = _(
         "The stored value is empty. To allow that, declare it as Setting(..., type=%s | None). "
