@@ -144,7 +144,7 @@ def _new_attribute_warnings(value: Conditional) -> Iterator[str]:
             "No other rule uses the attribute “%s”, so check its spelling. The app cannot do that, "
             "because CONTEXT or USER_CONTEXT fails for an example visitor."
         )
-        similar = difflib.get_close_matches(name, [*in_use, *ATTRIBUTES], n=1)
+        similar = difflib.get_close_matches(name, [*in_use, *ATTRIBUTES], n=1, cutoff=0.75)
         yield text % name + did_you_mean(similar[0] if similar else "")
 
 

@@ -146,6 +146,8 @@ def test_attribute_that_cannot_be_checked_is_compared_with_those_of_the_stored_r
     assert warnings_of(CART=on_for("plan is team")) == []
     (warning,) = warnings_of(CART=on_for("paln is pro"))
     assert warning.endswith("Did you mean “plan”?")
+    (warning,) = warnings_of(CART=on_for("orders at least 2"))
+    assert "Did you mean" not in warning
 
 
 def test_attribute_that_can_be_checked_needs_no_warning():
