@@ -46,6 +46,7 @@ from rest_framework.views import APIView
 from . import cluster
 from .background.driver import standby_driver
 from .cluster.operate.join import add_joining_node
+from .cluster.operate.rebuilt import leave_service_if_rebuilt
 from .compat import django_request
 from .conf import get_config
 from .conf.problem_log import OngoingProblems
@@ -303,7 +304,10 @@ def handle_raft(node: Node, caller: Caller, body: bytes) -> bytes:
     message = envelope.message
     installs_snapshot = isinstance(message, messages.InstallSnapshot) and message.done
     with delaying_exit() if installs_snapshot else nullcontext():
-        return wire.encode_envelope(node.receive(envelope))
+        reply = node.receive(envelope)
+    if isinstance(reply.message, messages.Rejected):
+        leave_service_if_rebuilt(node, envelope)
+    return wire.encode_envelope(reply)
 
 
 def handle_propose(node: Node, caller: Caller, body: bytes) -> bytes:

@@ -21,7 +21,7 @@ from ..core.log import Entry
 from ..core.state import NodeState
 from ..exceptions import InvariantViolatedError
 from ..models import NODE_ROW, AnsweredRequest, Change, Member, Node, ScheduledChange, StoredValue
-from ..state_machine import EMPTY_SNAPSHOT, MUTED, SEAL, State, Value
+from ..state_machine import EMPTY_SNAPSHOT, MUTED, SEAL, Bookmark, State, Value, decode_command
 from .archive import checksums_of, history
 from .database_identity import database_location
 from .durability import node_transaction
@@ -56,10 +56,43 @@ def begin_as_newcomer(alias: str, state: NodeState, *, unused: NodeState | None 
                 return True
             if not _is_unused(alias, stored):
                 return False
-        DatabaseMachine(alias).restore(EMPTY_SNAPSHOT)
-        DatabaseLog(alias).erase()
-        _store(alias, state, (0, 0))
+        _erase(alias, state)
     return True
+
+
+def begin_again_if_never_changed(alias: str, incarnation: str, state: NodeState) -> bool:
+    """Erase a cluster of one in which nobody has changed anything, and store `state`.
+
+    Return whether this call erased it. A database with another `incarnation` is left alone.
+    """
+    with node_transaction(alias, durable=True):
+        row = NodeRow(alias).lock()
+        if row is None:
+            return False
+        stored = decode_state(row)
+        if stored.incarnation != incarnation or not stored.is_alone:
+            return False
+        if stored.snapshot_index or has_changes(alias) or _has_change_in_log(alias):
+            return False
+        _erase(alias, state)
+    return True
+
+
+def _has_change_in_log(alias: str) -> bool:
+    """Whether the log has any command except the bookmarks that notifications store by themselves.
+
+    The history lacks the commands of a project's state machines, and those not yet applied.
+    """
+    for entry in DatabaseLog(alias).all_entries():
+        if entry.command and not isinstance(decode_command(entry.command), Bookmark):
+            return True
+    return False
+
+
+def _erase(alias: str, state: NodeState) -> None:
+    DatabaseMachine(alias).restore(EMPTY_SNAPSHOT)
+    DatabaseLog(alias).erase()
+    _store(alias, state, (0, 0))
 
 
 def has_changes(alias: str) -> bool:

@@ -37,6 +37,9 @@ SENTENCES: Final = {
         "Node %(subject)s has contacted this node, but is neither a member nor in PEERS."
     ),
     "removed": gettext_lazy("Node %(subject)s says that this node was removed."),
+    "rebuilt": gettext_lazy(
+        "This node has lost its database, and left service: node %(subject)s counts it as a member."
+    ),
     "reachable": gettext_lazy("This node answers at its own URL again, and may lead."),
     "unreachable": gettext_lazy("This node does not answer at its own URL, and will not lead."),
     "disagreement": gettext_lazy("Node %(subject)s has applied different changes."),
@@ -59,7 +62,7 @@ REASONS: Final = {
     "InvalidMessageError": gettext_lazy("Its message was malformed: compare the releases."),
     "MessageTooLargeError": gettext_lazy("Its message was too large."),
 }
-SERIOUS: Final = {"disagreement", "refused", "removed", "unreachable", "no leader"}
+SERIOUS: Final = {"disagreement", "rebuilt", "refused", "removed", "unreachable", "no leader"}
 
 
 @dataclass(frozen=True, slots=True)

@@ -125,6 +125,8 @@ class Joining:
         """Ask the member at JOIN, or the peers in the awaited cluster, to add this node."""
         config = self._node.config
         generation = state.configuration.generation
+        if not config.join and config.peers.keys() <= {config.node_id}:
+            return False  # there is nobody to ask: an operator has to run `raft_recover --join`
         urls = [config.join]
         if not config.join:
             peers = self._query_peers()
@@ -376,19 +378,27 @@ def forget_all(node: Node, generation: str, *, unused: NodeState | None = None) 
 
     See `begin_as_newcomer` for `unused` and the return value.
     """
-    state = new_node(
-        node.node_id, Configuration(generation=generation), incarnation=uuid.uuid4().hex
-    )
-    return _begin_again(node, state, unused=unused)
+    return _begin_again(node, newcomer_state(node, generation), unused=unused)
+
+
+def newcomer_state(node: Node, generation: str) -> NodeState:
+    """The state of an empty database that waits to be added to the cluster of `generation`."""
+    configuration = Configuration(generation=generation)
+    return new_node(node.node_id, configuration, incarnation=uuid.uuid4().hex)
 
 
 def _begin_again(node: Node, state: NodeState, *, unused: NodeState | None) -> bool:
     is_wiped = begin_as_newcomer(node.config.database, state, unused=unused)
     if not is_wiped:
         return False
+    announce_new_database(node, state)
+    return True
+
+
+def announce_new_database(node: Node, state: NodeState) -> None:
+    """Let this node's processes know that its database was wiped, and now has `state`."""
     node.latest.note(node.state)
     refresher_of(node.config).publish(0, state.incarnation)
-    return True
 
 
 # -- on the leader

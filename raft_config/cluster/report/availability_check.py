@@ -98,7 +98,7 @@ def not_a_member(observed: Observation, probes: Probes) -> Finding:
     url = observed.config.join or ", ".join(peers)
     names = {"node": observed.own.node_id, "url": url}
     if not url:
-        return findings.NOT_A_MEMBER("node", remedy=findings.NOTHING_TO_JOIN)
+        return _has_nobody_to_ask(observed)
     if isinstance(probes.join, RaftConfigError):
         remedy = "" if observed.config.join else findings.NODE_REFUSES.remedy
         problem = localized_message(probes.join)
@@ -109,6 +109,12 @@ def not_a_member(observed: Observation, probes: Probes) -> Finding:
     member_id = probes.join.node_id
     remedy = "" if probes.join.leader_id else findings.LEADER_FIRST
     return findings.NAME_IN_USE("node", remedy=remedy, other=member_id, survivor=member_id, **names)
+
+
+def _has_nobody_to_ask(observed: Observation) -> Finding:
+    if observed.missed_by:
+        return findings.LOST_DATABASE("node", node=observed.own.node_id, other=observed.missed_by)
+    return findings.NOT_A_MEMBER("node", remedy=findings.NOTHING_TO_JOIN)
 
 
 def _waits_for_snapshot(observed: Observation) -> Finding | None:

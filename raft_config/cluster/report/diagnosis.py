@@ -26,7 +26,7 @@ from ...node.copies import Standing
 from ...rollouts.guard import GuardOutcome
 from . import findings
 from .availability_check import check_availability, not_a_member
-from .facts import Facts
+from .facts import Facts, has_known_database
 from .finding_types import Finding, Level
 from .machine_comparison import compare_machines
 from .member_check import check_condition, check_member, no_answer
@@ -200,6 +200,8 @@ def _this_node(observed: Observation, probes: Probes) -> Iterator[Finding]:
         yield findings.LEADER("leader", leader=observed.leader_id, term=term)
         if here.leader_id is None and not observed.is_alone:
             yield _silent_leader(observed)
+    elif _is_emptied(observed):
+        yield _own_database_replaced(observed)
     if not observed.nodes:  # not a member yet: its driver asks the cluster to add it
         yield from check_condition(observed, observed.own, probes)
     yield from _schedule(observed)
@@ -237,9 +239,20 @@ def _silent_leader(observed: Observation) -> Finding:
     """Explain why this node hears no leader: its database was replaced, or the network fails."""
     own, leader = observed.own, observed.leader
     if leader and leader.knows_another_database_of(own.node_id, own.incarnation):
-        remedy, places = how_to_rejoin(observed, own.node_id)
-        return findings.DATABASE_REPLACED("node", remedy=remedy, **places)
+        return _own_database_replaced(observed)
     return findings.LEADER_NOT_HEARD("leader", leader=observed.leader_id)
+
+
+def _is_emptied(observed: Observation) -> bool:
+    """Whether this node is a member, but with another database than the one that it has now."""
+    own = observed.own
+    is_member = own.node_id in observed.configuration.by_id
+    return is_member and not has_known_database(observed.configuration, own)
+
+
+def _own_database_replaced(observed: Observation) -> Finding:
+    remedy, places = how_to_rejoin(observed, observed.own.node_id)
+    return findings.DATABASE_REPLACED("node", remedy=remedy, **places)
 
 
 def _schedule(observed: Observation) -> Iterator[Finding]:

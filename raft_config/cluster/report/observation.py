@@ -88,6 +88,8 @@ class Observation:
     """If this database carries the id of another node in PEERS: the facts of that node."""
     strangers: tuple[str, ...] = field(default=(), kw_only=True)
     """While this node has no settings: the nodes that keep calling it, but are not in PEERS."""
+    missed_by: str = field(default="", kw_only=True)
+    """If this node has left service because it lost its database: the leader that showed it."""
     lagging: frozenset[str] = field(default=frozenset(), kw_only=True)
     """The members that are up, but lack committed entries: see `with_lagging`."""
 
@@ -194,6 +196,10 @@ def combine(
     answers = {**answers, here.node_id: PeerAnswer(own, offset_seconds=0.0)}
     observed = observe(node.config, here, answers, summary.state.configuration)
     observed = replace(observed, namesake=namesake)
+    if own.is_newcomer:
+        event = node.journal.tables.latest_event("rebuilt", "leader")
+        if event is not None and event.kind == "rebuilt":
+            observed = replace(observed, missed_by=event.subject)
     if node.config.peers and own.is_blank:
         known = {*node.config.peers, *own.members, *observed.configuration.removed}
         strangers = (node_id for node_id in node.journal.strangers() if node_id not in known)
@@ -258,6 +264,8 @@ def observe(
     facts = {
         node_id: answer.facts for node_id, answer in answers.items() if answer.facts is not None
     }
+    if not here.last_log_index:
+        configuration = _with_known_databases(configuration, facts.values())
     counting = {
         node_id: report
         for node_id, report in facts.items()
@@ -311,6 +319,23 @@ def observe(
         is_out_of_contact=is_out_of_contact,
         outsiders=outsiders,
     )
+
+
+def _with_known_databases(configuration: Configuration, nodes: Iterable[Facts]) -> Configuration:
+    """Add the members' incarnations, as the node with the most complete log has recorded them.
+
+    An empty node has only PEERS, so it would count every other empty node as a voter, itself too.
+    """
+    ours = [facts for facts in nodes if facts.generation == configuration.generation]
+    if not ours:
+        return configuration
+    best = max(ours, key=lambda facts: facts.log)
+    known = dict(zip(best.members, best.member_incarnations, strict=False))
+    members = tuple(
+        replace(member, incarnation=member.incarnation or known.get(member.node_id, ""))
+        for member in configuration.members
+    )
+    return replace(configuration, members=members)
 
 
 def _leader(

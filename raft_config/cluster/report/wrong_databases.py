@@ -21,6 +21,8 @@ def wrong_database(observed: Observation, peer: MemberOverview, facts: Facts) ->
         return older_copy(observed, facts)
     if peer.follows_etcd:
         return findings.MOVE_UNFINISHED(subject, **names)
+    # A first node that has noticed its loss knows the generation, but nobody whom it could ask.
+    has_nobody_to_ask = bool(facts.generation) and len(facts.peers) <= 1
     if (facts.is_newcomer and not facts.generation) or (facts.members and not facts.last_log_index):
         # The node is empty and has no cluster yet. If its generation differs, it will ask to join
         # ours.
@@ -30,7 +32,7 @@ def wrong_database(observed: Observation, peer: MemberOverview, facts: Facts) ->
         return other_cluster(observed, peer.node_id, peer.member.address, facts)
     if not has_known_database(observed.configuration, facts):
         remedy, places = how_to_rejoin(observed, peer.node_id)
-        if facts.is_newcomer and remedy == findings.REJOIN:
+        if facts.is_newcomer and remedy == findings.REJOIN and not has_nobody_to_ask:
             remedy = findings.REMOVE_NEWCOMER
         return findings.DATABASE_REPLACED(subject, remedy=remedy, **places)
     leader = observed.leader

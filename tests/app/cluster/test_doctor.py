@@ -184,6 +184,7 @@ def test_what_a_peer_tells_of_itself_is_one_finding(well, peers, facts, code):
 def test_wiped_node_that_asks_to_be_added_only_has_to_be_removed(well, peers, generation):
     """raft_recover --join would find it a member again, and ask for another removal."""
     peers.facts["b"] |= {"is_newcomer": True, "generation": generation, "commit_index": 0}
+    peers.facts["b"]["peers"] = ("a", "b", "c") if generation else ()
     assert wrong("node b").keys() <= {"node-not-heard"}  # it has just been added
     peers.facts["b"]["incarnation"] = "another"
     remedy = wrong("node b")["database-replaced"]

@@ -73,6 +73,31 @@ NAME_IN_USE: Final = error(
 """Either the node lost its database, or two nodes have the same NODE_ID. A database keeps the
 NODE_ID of its first start. Do not copy a database from another node.
 """
+LOST_DATABASE: Final = error(
+    "lost-database",
+    noop(
+        "This node has lost its database, and has only the defaults. It is out of service until it "
+        "joins the cluster again."
+    ),
+    noop(
+        "On node %(other)s: `manage.py raft_members remove %(node)s`. Then run `raft_recover "
+        "--join` on this node, with the URL of node %(other)s."
+    ),
+    stops_changes=True,
+)
+"""The node founded the cluster alone, so it has neither `PEERS` nor `JOIN` to find it again. The
+other nodes still have the settings. If the node is meant to run alone, remove it from that cluster,
+and give it a new database. Do not restore a backup on it: that would start a second cluster.
+"""
+WOULD_START_ALONE: Final = warning(
+    "would-start-alone",
+    noop("If node %(node)s loses its database, it starts as a site of its own, with the defaults."),
+    noop("Set its JOIN to the URL of another member, such as %(url)s, and restart it."),
+)
+"""The first node needs neither `JOIN` nor `PEERS` to found a cluster, but it needs one to come
+back. Without them, [it does not always notice](cluster-limits.md#a-rebuilt-first-node-runs-alone)
+the loss. Do not leave `JOIN` in place if you shrink to one server.
+"""
 REMOVED: Final = error(
     "removed",
     noop("This node was removed from the cluster that node %(leader)s leads."),
