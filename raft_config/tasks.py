@@ -21,7 +21,7 @@ from datetime import datetime, timedelta, timezone
 from functools import partial, wraps
 from typing import Any, Final, ParamSpec, TypeVar
 
-from celery import Celery, Task, current_app, current_task, shared_task
+from celery import Celery, Task, current_app, current_task, shared_task, uuid
 from celery.schedules import schedule
 from celery.signals import (
     before_task_publish,
@@ -35,8 +35,10 @@ from django.db import close_old_connections, connections
 
 from .background.driver import drive
 from .cluster import prepare_to_stop, resume
+from .cluster.report.driver_check import count_waiting, is_redis
 from .compat import close_pools
 from .conf import get_config
+from .conf.problem_log import OngoingProblems
 from .core.events import TakeSnapshot
 from .exceptions import ConfigurationError, NotLeaderError, UnavailableError
 from .node.node import Node, get_node
@@ -47,6 +49,9 @@ logger = logging.getLogger("raft_config")
 
 KEPT_BEATS = 2
 """A tick expires after waiting for this many intervals."""
+
+_MAX_WAITING_TICKS = 100
+"""Beat sends no tick to a queue in Redis that holds this many."""
 
 SLACK = 0.5
 """A tick keeps driving for this extra fraction of an interval, so a late beat leaves no gap."""
@@ -86,6 +91,7 @@ class Drive:
 
 
 _drive = Drive()
+_full_queues = OngoingProblems()
 
 
 class TickTask(Task):  # type: ignore[type-arg]  # Celery's own class takes no arguments
@@ -98,6 +104,35 @@ class TickTask(Task):  # type: ignore[type-arg]  # Celery's own class takes no a
     def expires(self) -> float:  # type: ignore[override]
         """After how many seconds it expires."""
         return KEPT_BEATS * seconds_between_beats()
+
+    def apply_async(self, *args: Any, **options: Any) -> Any:
+        """Send the tick, unless it comes from beat and its queue is full."""
+        producer = options.get("producer")
+        queue = options.get("queue")
+        if producer and isinstance(queue, str) and _is_full(producer, queue):
+            return self.AsyncResult(uuid())
+        return super().apply_async(*args, **options)
+
+
+def _is_full(producer: Any, queue: str) -> bool:
+    """Whether ticks have piled up in Redis, which keeps an expired one until a worker takes it.
+
+    The ticks of a node that is off would fill Redis, and it would refuse the project's own tasks.
+    """
+    connection = producer.connection
+    if not is_redis(connection):
+        return False
+    try:
+        waiting = count_waiting(connection, producer.channel, queue)
+    except connection.connection_errors:  # sending connects again, or reports the failure
+        return False
+    if waiting < _MAX_WAITING_TICKS:
+        if _full_queues.ends(queue):
+            logger.info("The queue %s gets ticks again", queue)
+        return False
+    if _full_queues.begins(queue):
+        logger.warning("The queue %s gets no more ticks until a worker takes some", queue)
+    return True
 
 
 def seconds_between_beats() -> float:

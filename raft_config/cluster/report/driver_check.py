@@ -62,10 +62,7 @@ def inspect_queue(name: str) -> Queue | None:
 def _query_broker(app: Celery, name: str) -> Queue:
     with app.connection_for_read() as connection:
         connection.ensure_connection(max_retries=1, timeout=ANSWER_SECONDS)
-        waiting = 0
-        channel: Any = connection.channel()
-        with suppress(*connection.channel_errors):  # there is no such queue yet
-            waiting = channel.queue_declare(name, passive=True).message_count
+        waiting = count_waiting(connection, connection.channel(), name)
         consumers = []
         for worker, queues in _ask_workers(app, connection, "active_queues").items():
             queue_names = [queue["name"] for queue in queues]
@@ -75,6 +72,21 @@ def _query_broker(app: Celery, name: str) -> Queue:
         if consumers and not waiting:
             waiting = _prefetched_ticks(name, _ask_workers(app, connection, "reserved", consumers))
     return Queue(name, tuple(consumers), waiting)
+
+
+def is_redis(connection: Any) -> bool:
+    """Whether this connection of kombu leads to Redis, directly or through Sentinel."""
+    return bool(connection.transport.driver_type == "redis")
+
+
+def count_waiting(connection: Any, channel: Any, queue: str) -> int:
+    """Count the messages of all priorities in a queue, without creating it."""
+    # With a global_keyprefix, a passive declaration finds no queue. In Redis, an ordinary one
+    # creates nothing either.
+    passive = not is_redis(connection)
+    with suppress(*connection.channel_errors):  # there is no such queue yet
+        return int(channel.queue_declare(queue, passive=passive).message_count)
+    return 0
 
 
 def _ask_workers(
