@@ -11,10 +11,12 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import pairwise
 
+from django.utils.formats import number_format
 from django.utils.translation import gettext as _
 
 from ...cluster.report.observation import MemberOverview
 from ...cluster.report.overview import ClusterOverview
+from ...cluster.report.survey import PAGE_SECONDS
 from ...models import Sample
 from ...storage.journal_tables import SAMPLE_SECONDS, SAMPLES
 
@@ -111,7 +113,7 @@ def _marker(overview: ClusterOverview, seen: MemberOverview, place: int) -> Node
         y = round(CENTRE_Y + RADIUS_Y * math.sin(angle), 1)
     kind, role = _kind(seen, is_leader=seen.node_id == overview.leader_id)
     detail = _detail(seen)
-    if overview.is_out_of_contact and overview.doubt and kind != "down":
+    if overview.is_out_of_contact and overview.doubt and seen.is_up:
         kind = "unsure"
         if seen.lag_entries is None:
             detail = _("may be behind")
@@ -119,12 +121,8 @@ def _marker(overview: ClusterOverview, seen: MemberOverview, place: int) -> Node
 
 
 def _kind(seen: MemberOverview, *, is_leader: bool) -> tuple[str, str]:
-    if seen.is_rolled_back:
-        return "down", _("older copy")
-    if not seen.is_up:
-        if seen.refuses:
-            return "down", _("messages are refused")
-        return "down", _("no contact") if seen.facts else _("no answer")
+    if seen.is_rolled_back or not seen.is_up:
+        return _trouble(seen)
     if is_leader:
         return "leader", _("leader")
     if not seen.member.is_voter:
@@ -133,10 +131,28 @@ def _kind(seen: MemberOverview, *, is_leader: bool) -> tuple[str, str]:
     return "voter", _("candidate") if is_campaigning else _("follower")
 
 
+def _trouble(seen: MemberOverview) -> tuple[str, str]:
+    """How to draw a node that takes no part, and why it does not."""
+    if seen.is_rolled_back:
+        return "down", _("older copy")
+    if seen.refuses:
+        return "down", _("messages are refused")
+    if seen.has_timed_out:
+        return "unsure", _no_answer_in_time()
+    return "down", _("no contact") if seen.facts else _("no answer")
+
+
+def _no_answer_in_time() -> str:
+    """For a node that may be slow rather than down."""
+    return _("no answer within %s s") % number_format(PAGE_SECONDS)
+
+
 def _detail(seen: MemberOverview) -> str:
     lag = seen.lag_entries
     if seen.disagrees:
         return _("disagrees")
+    if seen.is_up and seen.has_timed_out:
+        return _no_answer_in_time()
     if lag:
         return _("%d behind") % lag
     if seen.is_up and lag == 0:
@@ -149,7 +165,7 @@ def _link(leader: NodeMarker, other: NodeMarker) -> Link:
     length = math.hypot(other.x - leader.x, other.y - leader.y)
     along_x = (other.x - leader.x) / length * (NODE_RADIUS + 4)
     along_y = (other.y - leader.y) / length * (NODE_RADIUS + 4)
-    if other.kind == "down":
+    if not other.seen.is_up:
         kind = "down"
     elif other.seen.lag_entries:
         kind = "behind"

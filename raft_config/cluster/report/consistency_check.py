@@ -33,7 +33,7 @@ from ...process.threads import start_thread
 from ...storage.machines.digests import stored_digests, take_digests
 from ...storage.machines.registry import names_of_machines
 from .machine_comparison import compare_machines
-from .survey import PAGE_SECONDS, PeerAnswer, begin_survey, collect
+from .survey import PeerAnswer, begin_survey, collect
 
 logger = logging.getLogger("raft_config")
 
@@ -78,7 +78,7 @@ class ConsistencyCheck:
                 if _should_compare(node):
                     self._before = _own_hashes(node)
                     self._asked_members = node.state.configuration.members
-                    self._under_way = begin_survey(node, PAGE_SECONDS)
+                    self._under_way = begin_survey(node, node.config.rpc_timeout_seconds)
 
     def _drop_outdated_answers(self, node: Node) -> None:
         """Make a new query due if the members have changed since they were asked.

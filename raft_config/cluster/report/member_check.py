@@ -26,6 +26,9 @@ def check_member(observed: Observation, peer: MemberOverview, probes: Probes) ->
     subject = observed.finding_subject(peer.node_id)
     names = {"node": peer.node_id, "url": peer.member.address}
     facts = peer.facts
+    if peer.is_overdue and peer.is_up:
+        yield findings.NODE_SLOW(subject, problem=peer.problem, **names)
+        return
     if facts is None:
         yield no_answer(observed, peer.node_id, peer.member.address, peer)
         return

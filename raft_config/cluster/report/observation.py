@@ -27,7 +27,7 @@ from . import status
 from .facts import Facts, has_known_database, own_facts, survivors, with_changes
 from .machine_comparison import DigestComparison, group_by_digest
 from .status import ClusterStatus, MemberStatus
-from .survey import PAGE_SECONDS, PeerAnswer, begin_survey, collect
+from .survey import PAGE_SECONDS, PeerAnswer, begin_survey, collect, query_others
 
 NO_ANSWER = PeerAnswer()
 
@@ -212,11 +212,14 @@ def combine(
     return observed
 
 
-def with_lagging(node: Node, observed: Observation, seconds: float = 0.0) -> Observation:
+def with_lagging(
+    node: Node, observed: Observation, seconds: float = 0.0, *, patient: bool = False
+) -> Observation:
     """Set `lagging` to the members that lack committed entries even after `seconds`.
 
     They are always queried a second time: the first answers date from different moments, so under
-    steady writes a healthy member may seem to lack the latest entry.
+    steady writes a healthy member may seem to lack the latest entry. See `overview.read` for
+    `patient`.
     """
     if observed.leader is None or observed.leader_id == ETCD:
         return observed
@@ -231,15 +234,20 @@ def with_lagging(node: Node, observed: Observation, seconds: float = 0.0) -> Obs
     deadline = time.monotonic() + seconds
     while lagging:
         time.sleep(seconds / 10)
-        lagging -= _members_with_entry(node, lagging, committed)
+        lagging -= _members_with_entry(node, lagging, committed, patient=patient)
         if time.monotonic() >= deadline:
             break
     return replace(observed, lagging=frozenset(lagging))
 
 
-def _members_with_entry(node: Node, node_ids: Iterable[str], index: int) -> set[str]:
+def _members_with_entry(
+    node: Node, node_ids: Iterable[str], index: int, *, patient: bool
+) -> set[str]:
     urls = {node_id: node.address_of(node_id) for node_id in node_ids}
-    answers = collect(begin_survey(node, PAGE_SECONDS, urls), PAGE_SECONDS)
+    if patient:
+        answers = query_others(node, urls)
+    else:
+        answers = collect(begin_survey(node, PAGE_SECONDS, urls), PAGE_SECONDS)
     described = [answer.facts for answer in answers.values() if answer.facts]
     caught_up = {facts.node_id for facts in described if facts.last_log_index >= index}
     own = node.state
@@ -277,7 +285,7 @@ def observe(
     if here.hears_leader:
         leader_answer = answers.get(leader_id or "", NO_ANSWER)
     is_leader_slow = leader_answer.is_silent
-    up = _up(here, leader, facts, counting)
+    up = _up(here, leader, facts, counting) | _slow_but_heard(here, answers)
     # A node with a write fault may answer heartbeats, but cannot store changes.
     up -= {node_id for node_id, report in facts.items() if report.write_fault}
     if is_leader_slow:
@@ -372,6 +380,17 @@ def _up(
     ahead = {node_id for node_id, report in facts.items() if report.is_ahead_of(leader)}
     not_counting = facts.keys() - counting.keys()
     return up - ahead - not_counting
+
+
+def _slow_but_heard(here: ClusterStatus, answers: Mapping[str, PeerAnswer]) -> set[str]:
+    """On the leader: the members that answered a heartbeat while the survey waited for them."""
+    heard = set()
+    for member in here.members:
+        if member.match_index is None or member.last_contact_seconds is None:
+            continue
+        if member.last_contact_seconds < answers.get(member.node_id, NO_ANSWER).waited_seconds:
+            heard.add(member.node_id)
+    return heard
 
 
 def _disagreeing(facts: Mapping[str, Facts]) -> set[str]:

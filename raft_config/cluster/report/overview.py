@@ -1,7 +1,7 @@
 """The cluster as the cluster page and raft_status show it.
 
-All members are queried at once, for less than a second. A member that does not answer is shown with
-what this node knows about it from its own database.
+All members are queried at once; a page waits less than a second for them. A member that does not
+answer is shown with what this node knows about it from its own database.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from .finding_types import Finding, Level
 from .findings import BEHIND, EXPECTED_DURING_A_DEPLOY, MAY_BE_BEHIND, PEERS_NOT_JOINED
 from .notify_check import check_notifications
 from .observation import Observation, combine, with_lagging
-from .survey import recent_survey
+from .survey import patient_survey, recent_survey
 
 DOUBTS: Final = {BEHIND.code, MAY_BE_BEHIND.code}
 
@@ -77,11 +77,12 @@ class ClusterOverview(Observation):
         return has_leader and not self.summary.stops_changes
 
 
-def read(*, trial: bool = True, may_write: bool = True) -> ClusterOverview:
+def read(*, trial: bool = True, may_write: bool = True, patient: bool = False) -> ClusterOverview:
     """Query all members, and combine the answers with what this node knows.
 
     Without `trial`, this node does not try a write to find out whether its database accepts one.
     Without `may_write`, it neither elects an unused site nor checks whether it is a copy.
+    If `patient`, it waits as long as the nodes wait for each other, which a web worker must not.
     """
     node = get_node()
     require_readable(node.config.database)
@@ -91,9 +92,10 @@ def read(*, trial: bool = True, may_write: bool = True) -> ClusterOverview:
         with suppress(*CANNOT_TAKE_PART):  # reported as a finding
             node.lead_if_alone()
         if not may_be_a_copy(node, may_write=may_write, trial=trial):
-            answers = recent_survey(node)
+            answers = patient_survey(node) if patient else recent_survey(node)
     observed = combine(node, answers, trial=trial, summary=summary)
-    return overview_of(with_lagging(node, observed), *check_notifications(node))
+    observed = with_lagging(node, observed, patient=patient)
+    return overview_of(observed, *check_notifications(node))
 
 
 def _summary_if_alone(node: Node, *, may_write: bool) -> NodeSummary | None:

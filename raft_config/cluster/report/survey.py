@@ -1,7 +1,7 @@
 """Queries all members at once for their `Facts`, each in a thread of its own.
 
 A page waits less than a second even if a node hangs, and each process queries them at most once a
-second. An operation waits for every answer.
+second. A command or an operation waits for every answer.
 """
 
 from __future__ import annotations
@@ -16,6 +16,7 @@ from ...conf import ETCD
 from ...conf.translation import localized_message
 from ...exceptions import (
     MisdirectedError,
+    PeerSilentError,
     PeerUnavailableError,
     PeerUnreachableError,
     RaftConfigError,
@@ -42,6 +43,8 @@ class PeerAnswer:
     offset_seconds: float | None = None
     """How far the member's clock is ahead of ours, give or take `uncertain_seconds`."""
     uncertain_seconds: float = 0.0
+    waited_seconds: float = 0.0
+    """If the member is overdue: how long the survey has waited for it."""
 
     @property
     def is_silent(self) -> bool:
@@ -53,6 +56,11 @@ class PeerAnswer:
     def is_overdue(self) -> bool:
         """Whether the member is silent, and it is not known whether a connection was made."""
         return isinstance(self.error, _OverdueError)
+
+    @property
+    def has_timed_out(self) -> bool:
+        """Whether the member may only be slow. A proxy's error shows that it is not."""
+        return isinstance(self.error, _OverdueError | PeerSilentError)
 
     @property
     def refuses(self) -> bool:
@@ -122,12 +130,14 @@ def collect(
     done, _late = wait(futures.values(), timeout=seconds)
     answers: dict[str, PeerAnswer] = {}
     for node_id, future in futures.items():
+        if future not in done:
+            sentence = noop("There was no answer within %(seconds).1f s.")
+            overdue = _OverdueError(sentence, seconds=seconds)
+            answers[node_id] = PeerAnswer(error=overdue, waited_seconds=seconds or 0.0)
+            continue
         try:
-            if future not in done:
-                sentence = noop("There was no answer within %(seconds).1f s.")
-                raise _OverdueError(sentence, seconds=seconds)
             answers[node_id] = future.result()
-        except RaftConfigError as error:  # noqa: PERF203 - each node has an answer of its own
+        except RaftConfigError as error:
             answers[node_id] = PeerAnswer(error=error)
     return answers
 
@@ -174,11 +184,21 @@ def recent_survey(node: Node) -> dict[str, PeerAnswer]:
     """The answers of `members_and_peers`, at most a second old; takes less than a second."""
     with _last.lock:  # concurrent callers get the same answers
         if _last.node is not node or time.monotonic() - _last.at > REPEAT_SECONDS:
-            # `wake` writes, and would block on a locked database
-            if node.storage.writes.fault() is None:
-                node.wake()
+            _wake(node)
             futures = begin_survey(node, PAGE_SECONDS, members_and_peers(node))
             _last.answers = collect(futures, PAGE_SECONDS)
             _last.node = node
             _last.at = time.monotonic()
         return _last.answers
+
+
+def patient_survey(node: Node) -> dict[str, PeerAnswer]:
+    """The answers of `members_and_peers`, with as much time as the nodes give each other."""
+    _wake(node)
+    return query_others(node, members_and_peers(node))
+
+
+def _wake(node: Node) -> None:
+    """End a rest, so that the leader knows who is up. That would block on a locked database."""
+    if node.storage.writes.fault() is None:
+        node.wake()

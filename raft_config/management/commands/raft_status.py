@@ -38,7 +38,7 @@ class Command(TerminalCommand):
 
     def run(self, terminal: Terminal, options: Namespace) -> Exit:
         while True:
-            cluster = overview.read()
+            cluster = overview.read(patient=True)
             terminal.answer(as_data(cluster), as_lines(cluster))
             if not options.watch:
                 break

@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import Final
 
 from ....exceptions import noop
-from ..finding_types import error, ok, unknown, warning
+from ..finding_types import Level, error, ok, unknown, warning
 from .project import OF_NOTIFICATIONS
 
 NODE_ANSWERS: Final = ok("node", noop("Node %(node)s answers at %(url)s."))
@@ -33,9 +33,9 @@ NODE_SILENT: Final = error(
 )
 """The web server of that node is busy or failing: the reason is in its log. With `status 502` it is
 stopped, and only its proxy answers: start it. If other nodes get answers, check the firewall and
-the proxy in between. `raft_status` and the cluster page wait less than a second. If they only say
-"Node … does not answer", the node may also be down, or the look-up of its name may hang. Do not
-remove the node: it catches up by itself.
+the proxy in between. The cluster page waits less than a second. If it only says "Node … does not
+answer", the node may also be down or far away, or the look-up of its name may hang. Do not remove
+the node: it catches up by itself.
 """
 NODE_OVERDUE: Final = replace(
     NODE_SILENT,
@@ -44,6 +44,12 @@ NODE_OVERDUE: Final = replace(
         "Check that its web server is running. `raft_doctor` on this node waits longer, and says "
         "whether node %(node)s can be reached."
     ),
+)
+NODE_SLOW: Final = replace(
+    NODE_SILENT,
+    level=Level.WARNING,
+    text=noop("Node %(node)s is in contact with the leader, but slow to answer. %(problem)s"),
+    remedy=noop("That is normal for a distant node. `raft_status` waits longer for it."),
 )
 NODE_REFUSES: Final = error(
     "node-refuses",
