@@ -130,7 +130,7 @@ def operate(page: PageAdmin, action: OperationLabels, request: HttpRequest) -> H
             return show(plan=cluster.plan(operation))
         _perform(operation)
     except (RaftConfigError, DatabaseFailure) as error:
-        return show(problem=_operation_problem(error))
+        return show(problem=_operation_problem(error, is_preview=not is_confirmation(request)))
     messages.success(request, str(action.done) % {"node": operation.node_id})
     return HttpResponseRedirect(page.url("changelist"))
 
@@ -146,14 +146,17 @@ def _perform(operation: Operation) -> None:
         raise
 
 
-def _operation_problem(error: RaftConfigError | DatabaseFailure) -> PageProblem:
+def _operation_problem(
+    error: RaftConfigError | DatabaseFailure, *, is_preview: bool
+) -> PageProblem:
+    cause = localized_message(error)
     if isinstance(error, (MembershipError, InvalidCommandError)):
-        return PageProblem(
-            _("Nothing was changed."), localized_message(error), "", HTTPStatus.CONFLICT
-        )
+        return PageProblem(_("Nothing was changed."), cause, "", HTTPStatus.CONFLICT)
+    if is_preview:
+        return PageProblem(_("Nothing was changed."), cause, "", HTTPStatus.SERVICE_UNAVAILABLE)
     advice = _("Check the cluster page. It is safe to repeat the operation.")
     headline = _("The operation failed, or its outcome is unknown.")
-    return PageProblem(headline, localized_message(error), advice, HTTPStatus.SERVICE_UNAVAILABLE)
+    return PageProblem(headline, cause, advice, HTTPStatus.SERVICE_UNAVAILABLE)
 
 
 def _audit(operation: Operation, text: str) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from unittest.mock import Mock
 
 import pytest
 
@@ -12,7 +13,7 @@ from raft_config.admin.cluster.headlines import with_commands
 from raft_config.admin.cluster.operations import ACTIONS
 from raft_config.cluster import OperationPlan
 from raft_config.cluster.report.overview import ClusterOverview
-from raft_config.exceptions import MembershipError, UnavailableError
+from raft_config.exceptions import MembershipError, NotLeaderError, UnavailableError
 from raft_config.models import Event, Sample
 from raft_config.node.node import get_node
 from raft_config.schema import MASK, Setting
@@ -153,7 +154,15 @@ def test_what_would_lose_the_quorum_is_refused_and_has_no_button(editor, plans):
     plans.plan = OperationPlan("Node b is removed.", "That is too few: bring nodes back first.")
     response = editor.get(f"{CLUSTER}remove/?node_id=b")
     assert "Refused. That is too few: bring nodes back first." in text_of(response)
+    assert "is removed" not in text_of(response)
     assert 'value="Remove it"' not in markup_of(response)
+
+
+def test_preview_without_a_leader_reports_no_unknown_outcome(editor, monkeypatch):
+    monkeypatch.setattr("raft_config.cluster.plan", Mock(side_effect=NotLeaderError(None, 3)))
+    text = text_of(editor.get(f"{CLUSTER}remove/?node_id=b", 503))
+    assert "Nothing was changed. No leader is known in term 3." in text
+    assert "outcome" not in text
 
 
 def test_what_is_so_already_has_no_button(editor, plans):

@@ -120,7 +120,7 @@ def test_script_has_to_say_yes_and_learns_first_that_nothing_was_done(leader):
     assert ended.error.startswith(
         "Nothing was done, because there is no terminal for a prompt. Add --yes"
     )
-    assert "Node c is removed" in ended.error
+    assert "Node c would be removed" in ended.error
     assert "c" in leader.state.configuration.by_id
 
 

@@ -2,7 +2,14 @@
 
 import pytest
 
-from raft_config.cluster.operate.plans import Operation, QuorumView, make_plan, transfer_target
+from raft_config.cluster.operate.plans import (
+    PLANS,
+    Operation,
+    QuorumView,
+    make_plan,
+    transfer_target,
+)
+from raft_config.cluster.operate.wording import PREVIEW
 from raft_config.core.configuration import Configuration, Member
 
 URL = "http://{}.test/raft"
@@ -193,3 +200,15 @@ def test_drain_of_the_only_one_that_can_lead_is_refused():
 
 def test_drain_of_a_follower_may_be_forced_while_another_leads():
     assert plan("drain", "b", ineligible=frozenset("ac")).may_force
+
+
+@pytest.mark.parametrize("name", sorted(set(PLANS) - {"add", "promote"}))
+def test_preview_says_would_and_the_result_does_not(name):
+    operation = Operation(name, "b", "http://elsewhere.test/raft")
+    assert " would " in make_plan(view(), operation, PREVIEW).text.split(". ")[0]
+    assert " would " not in make_plan(view(), operation).text
+
+
+def test_refusal_for_the_quorum_does_not_say_that_the_node_is_removed():
+    refused = plan("remove", "b", up="ab")
+    assert refused.refusal.startswith("Now: 3 voters, 2 needed. Afterwards: 2 voters, 2 needed, 1")
