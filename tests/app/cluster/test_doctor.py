@@ -493,3 +493,9 @@ def test_node_with_settings_does_not_wait_for_its_former_database(well, monkeypa
     hang(monkeypatch, "left_behind")
     monkeypatch.setattr("raft_config.cluster.report.doctor.has_stored_changes", lambda _node: True)
     assert wrong() == {}
+
+
+def test_member_is_not_advised_to_remove_the_users_of_other_nodes(well, monkeypatch):
+    missing = {"BETA": ["It lists users who do not exist on this site: “ada”."]}
+    monkeypatch.setattr("raft_config.cluster.report.doctor.missing_names", lambda *_, **__: missing)
+    assert "leave those that exist on another node" in wrong()["missing-names"]

@@ -69,6 +69,10 @@ MISSING_NAMES: Final = warning(
 """[Rules](../flags/conditions.md#conditions) use names, so renaming a group, a user or an attribute
 takes the value from them. Do not remove a name that exists on another node of the cluster.
 """
+NAMES_MAY_BE_ELSEWHERE: Final = noop(
+    "Each node checks the names against its own database, so leave those that exist on another "
+    "node. Correct or remove the others on the setting's page, or create what they name."
+)
 DOUBTFUL_ITEMS: Final = warning(
     "doubtful-items",
     noop("A named list may not match the visitors that it is meant for. %(problem)s"),
