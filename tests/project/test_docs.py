@@ -76,7 +76,7 @@ RUN_BY_THEIR_OWN_TEST = {
     "docs/deploy/one-database.md": ("system/e2e/test_one_database.py", 5),
     "docs/reference/openfeature.md": ("app/cli/test_pages.py", 2),
     "docs/cluster/operations.md": ("app/cluster/test_page.py", 7),
-    "docs/start/quickstart.md": ("system/installed/test_quickstart.py", 5),
+    "docs/start/quickstart.md": ("system/installed/test_quickstart.py", 6),
     "docs/settings/recipes.md": ("system/integration/test_recipes.py", 21),
     "docs/flags/front-ends.md": ("system/integration/test_recipes.py", 2),
     "docs/deploy/staging.md": ("system/integration/test_recipes.py", 2),

@@ -2,11 +2,16 @@
 
 from __future__ import annotations
 
+import subprocess
+import sys
+import tarfile
+
 import pytest
 import requests
 
 from benchmarks.nodes import free_ports
 
+from .conftest import Built, run
 from .site import HOST, Site, answers, blocks, eventually
 
 pytestmark = pytest.mark.long
@@ -97,3 +102,28 @@ def test_asgi_site_changes_and_reads_without_blocking(site: Site) -> None:
             answer = requests.get(f"http://{HOST}:{port}/change/{value}/", timeout=30)
             assert answer.json()["value"] == value
     assert site.shell(printed(READING)) == "32\n"
+
+
+def test_line_for_a_requirements_file_installs_that_commit(built: Built, tmp_path) -> None:
+    with tarfile.open(built.sdist) as archive:
+        archive.extractall(tmp_path, filter="data")
+    (checkout,) = tmp_path.iterdir()
+    git = ["git", "-C", str(checkout), "-c", "user.name=Test", "-c", "user.email=test@example.com"]
+    run(*git, "init")
+    run(*git, "add", "--force", ".")
+    run(*git, "commit", "--message", "The pinned commit")
+    commit = subprocess.check_output([*git, "rev-parse", "HEAD"], text=True).strip()  # noqa: S603
+    run(*git, "rm", "raft_config/tasks.py")
+    run(*git, "commit", "--message", "A later commit")
+
+    (line,) = blocks(PAGE, "1. Install", "text")
+    url = f"file://localhost{checkout}"  # older releases of pip demand a host
+    line = line.replace("https://git.example.com/raft_config.git", url)
+    requirements = tmp_path / "requirements.txt"
+    requirements.write_text(line.replace("COMMIT", commit))
+    offline = ["--no-index", "--no-deps", "--no-build-isolation"]
+    target = tmp_path / "installed"
+    run(sys.executable, "-m", "pip", "install", *offline, "--target", target, "-r", requirements)
+
+    for name in ("tasks.py", "locale/de/LC_MESSAGES/django.mo", PAGE):
+        assert (target / "raft_config" / name).exists()
