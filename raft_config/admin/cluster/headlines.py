@@ -26,18 +26,27 @@ def headline(overview: ClusterOverview) -> str:
         return overview.summary.plain_text
     count = len(overview.nodes)
     up = sum(member.is_up for member in overview.nodes)
-    differs = (
-        overview.doubt or overview.lagging or any(member.disagrees for member in overview.nodes)
-    )
-    if up == count and not differs:
+    agreeing = sum(bool(member.facts) and not member.disagrees for member in overview.nodes)
+    if up == count == agreeing and not (overview.doubt or overview.lagging):
         condition = _("All %d nodes agree.") % count
     else:
         condition = _("%(up)d of %(count)d nodes are up.") % {"up": up, "count": count}
     spare = overview.spare_voters
     if not spare:
         return f"{condition} {_('If one more fails, no setting can be changed.')}"
-    may_fail = ngettext("One may fail.", "%(spare)d may fail.", spare) % {"spare": spare}
-    return f"{condition} {may_fail}"
+    if up == count:
+        margin = ngettext(
+            "The cluster survives the loss of one.",
+            "The cluster survives the loss of %(spare)d.",
+            spare,
+        )
+    else:
+        margin = ngettext(
+            "The cluster survives the loss of one more.",
+            "The cluster survives the loss of %(spare)d more.",
+            spare,
+        )
+    return f"{condition} {margin % {'spare': spare}}"
 
 
 def warnings(overview: ClusterOverview) -> list[SafeString]:

@@ -1,8 +1,8 @@
 """The cluster page: this node's status, and that of the other nodes that answer within a second.
 
-`cluster.report` collects the facts, `headlines` summarizes them, `charts` draws them, and
-`event_text` describes events and entries. This module builds the page from them, and the fragment
-that refreshes itself.
+`cluster.report` collects the facts, `headlines` summarizes them, `node_rows` lists the nodes,
+`charts` draws them, and `event_text` describes events and entries. This module builds the page from
+them, and the fragment that refreshes itself.
 """
 
 from __future__ import annotations
@@ -29,6 +29,7 @@ from ..index import CLUSTER_PAGE_NAME
 from ..problems import PageError, PageProblem
 from ..times import moment
 from . import charts, event_text, headlines
+from .node_rows import node_rows
 from .operations import ACTIONS, operate
 
 
@@ -97,10 +98,7 @@ class ClusterPages(PageAdmin):
             "is_single_site": is_single,
             "headline": headlines.headline(cluster),
             "warnings": headlines.warnings(cluster),
-            "nodes": [
-                (marker, headlines.whether_to_stop(cluster, marker.seen))
-                for marker in drawing.markers
-            ],
+            "nodes": node_rows(cluster, drawing.markers),
             "drawing": drawing,
             "tables": tables,
             "graphs": charts.graphs(journal_tables.samples(now), now),

@@ -96,6 +96,8 @@ class Facts:
     """If the node has no changes: what its former database holds, as a `LeftBehind` value."""
     peers: tuple[NodeId, ...] = ()
     """The ids in its PEERS; none from an earlier release."""
+    silent_ms: tuple[int, ...] = ()
+    """On the leader: how long each of `members` has not answered it."""
 
     @property
     def has_cluster(self) -> bool:
@@ -141,6 +143,11 @@ class Facts:
         known = dict(zip(self.members, self.member_incarnations, strict=False))
         return known.get(node_id, "") not in ("", incarnation)
 
+    def silent_seconds(self, node_id: str) -> float | None:
+        """How long that member has not answered this node, if this node leads and reports it."""
+        silent_ms = dict(zip(self.members, self.silent_ms, strict=False)).get(node_id)
+        return None if silent_ms is None else silent_ms / 1000
+
     @property
     def log(self) -> tuple[int, int]:
         """The sort key that decides which of two logs is more complete (Raft §5.4.1)."""
@@ -185,8 +192,10 @@ def own_facts(
     is_newcomer = not configuration.members and not state.last_log_index
     incarnations = tuple(member.incarnation for member in configuration.members)
     up: tuple[str, ...] = ()
+    silent_ms: tuple[int, ...] = ()
     if state.is_leader:
         up = tuple(member.node_id for member in here.members if member.is_up)
+        silent_ms = tuple(int((member.last_contact_seconds or 0) * 1000) for member in here.members)
     facts = Facts(
         node_id=here.node_id,
         role=here.role,
@@ -226,6 +235,7 @@ def own_facts(
         members=tuple(configuration.by_id),
         member_incarnations=incarnations,
         up=up,
+        silent_ms=silent_ms,
     )
     # After the clock was read: a trial write may have to wait for a lock.
     fault = node.storage.write_fault(trial=trial)

@@ -93,7 +93,7 @@ def test_headline_tells_how_many_more_may_be_lost(node, down, health, says):
         (
             "abc",
             "",
-            "All 3 nodes agree. One may fail.",
+            "All 3 nodes agree. The cluster survives the loss of one.",
             ["Yes, another one will lead.", "Yes", "Yes"],
         ),
         (
@@ -111,8 +111,14 @@ def test_headline_tells_how_many_more_may_be_lost(node, down, health, says):
         (
             "abcde",
             "",
-            "All 5 nodes agree. 2 may fail.",
+            "All 5 nodes agree. The cluster survives the loss of 2.",
             ["Yes, another one will lead.", "Yes", "Yes", "Yes", "Yes"],
+        ),
+        (
+            "abcde",
+            "e",
+            "4 of 5 nodes are up. The cluster survives the loss of one more.",
+            ["Yes, another one will lead.", "Yes", "Yes", "Yes", ""],
         ),
         (
             "a",

@@ -118,7 +118,7 @@ def act(person, action, node_id=""):
 @pytest.mark.parametrize("node_id", "abc")
 def test_page_of_every_node_shows_the_same(whole, operator, node_id):
     ada = operator(node_id)
-    reloaded(ada, "All 3 nodes agree. One may fail.")
+    reloaded(ada, "All 3 nodes agree. The cluster survives the loss of one.")
     leader = whole.wait_for_leader()
     reloaded(ada, f"Node {leader} leads term")
     assert "leader" in row(ada, leader)
@@ -185,7 +185,7 @@ def test_leadership_is_transferred(whole, operator, javascript):
     ada = operator(other_than(leader, target), java_script_enabled=javascript)
     reloaded(ada, "3 of 3 voters up")  # one may have come back a moment ago
     act(ada, "transfer", target)
-    assert f"Node {target} takes over from node {leader}" in ada.text()
+    assert f"Node {target} would take over from node {leader}" in ada.text()
     assert "The quorum stays the same: 3 voters, 2 needed, 3 are up." in ada.text()
     ada.press("Transfer")
     assert "Leadership was transferred." in ada.text()
@@ -200,7 +200,7 @@ def test_node_is_drained_and_resumed(whole, operator):
     ada = operator(other_than(leader))
     reloaded(ada, "3 of 3 voters up")
     act(ada, "drain", leader)
-    assert "will not lead until the drain ends" in ada.text()
+    assert "would not lead until the drain ends" in ada.text()
     ada.press("Drain it")
     wait_for(lambda: whole.leader() not in (None, leader))
     reloaded(ada, f"Node {leader} is drained")
@@ -252,7 +252,7 @@ def test_learner_is_added_promoted_moved_and_removed(whole, operator, newcomer):
     moved = newcomer.raft_url.replace("127.0.0.1", "localhost")
     ada.page.fill("[name=address]", moved)
     ada.press("Show what it would do")
-    assert f"The URL of node d changes from {newcomer.raft_url} to {moved}." in ada.text()
+    assert f"The URL of node d would change from {newcomer.raft_url} to {moved}." in ada.text()
     ada.press("Change it")
     reloaded(ada, moved)
 

@@ -101,7 +101,7 @@ def test_operator_sees_whether_a_machine_may_be_switched_off(person, shop):
     leader = shop.wait_for_leader()
     ada.goto("raft_config/node/")
     headline = ada.page.locator("#raft-headline")
-    headline.get_by_text("All 3 nodes agree. One may fail.").wait_for()
+    headline.get_by_text("All 3 nodes agree. The cluster survives the loss of one.").wait_for()
     ada.keep_picture("cluster", without=".raft-warnings")
     stopped = "b" if leader == "c" else "c"
     shop.kill(stopped)

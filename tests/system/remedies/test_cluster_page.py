@@ -69,7 +69,9 @@ def test_page_is_calm_again_once_the_named_node_is_started(nodes: Cluster) -> No
         *("Node c cannot be reached.", "Start its web server"),
     )
     start(nodes, "c")
-    assert "no answer" not in await_page(nodes, "a", "All 3 nodes agree. One may fail.")
+    assert "no answer" not in await_page(
+        nodes, "a", "All 3 nodes agree. The cluster survives the loss of one."
+    )
     await_health(nodes, "without c")
 
 
@@ -80,7 +82,7 @@ def test_cluster_has_a_node_to_spare_once_it_has_three(alone: Cluster) -> None:
     alone.grow_by(1)
     await_page(alone, "a", "All 2 nodes agree. If one more fails", "No, too few would be left.")
     alone.grow_by(1)
-    await_page(alone, "a", "All 3 nodes agree. One may fail.")
+    await_page(alone, "a", "All 3 nodes agree. The cluster survives the loss of one.")
     await_health(alone, "old")
 
 
