@@ -22,7 +22,7 @@ MINUTE_SECONDS: Final = 60
 
 
 @dataclass(frozen=True, slots=True)
-class NodeRow:
+class ShownNode:
     marker: NodeMarker
     role: str
     condition: str
@@ -32,11 +32,11 @@ class NodeRow:
     """Whether it is safe to stop the node."""
 
 
-def node_rows(overview: ClusterOverview, markers: Iterable[NodeMarker]) -> list[NodeRow]:
+def node_rows(overview: ClusterOverview, markers: Iterable[NodeMarker]) -> list[ShownNode]:
     return [_row(overview, marker) for marker in markers]
 
 
-def _row(overview: ClusterOverview, marker: NodeMarker) -> NodeRow:
+def _row(overview: ClusterOverview, marker: NodeMarker) -> ShownNode:
     seen = marker.seen
     if seen.is_up:
         role = marker.role
@@ -45,7 +45,7 @@ def _row(overview: ClusterOverview, marker: NodeMarker) -> NodeRow:
         role = _("voter") if seen.member.is_voter else _("learner")
         condition = marker.role
     notes = (_last_contact(overview, seen), _release(overview, seen))
-    return NodeRow(
+    return ShownNode(
         marker=marker,
         role=role,
         condition=condition,

@@ -21,8 +21,8 @@ from ..report.observation import combine
 from ..report.survey import ping, query_facts, query_others
 from .join import add_learner
 from .leadership import transfer_to
+from .operation_texts import PREVIEW, RESULT, OperationTexts
 from .plans import NODE_OPERATIONS, Operation, OperationPlan, QuorumView, make_plan, transfer_target
-from .wording import PREVIEW, RESULT, Wording
 
 
 def answer_here(node: Node, operation: Operation, *, only_plan: bool, force: bool) -> OperationPlan:
@@ -37,7 +37,7 @@ def answer_here(node: Node, operation: Operation, *, only_plan: bool, force: boo
     return replace(plan, index=index)
 
 
-def plan_here(node: Node, operation: Operation, wording: Wording) -> OperationPlan:
+def plan_here(node: Node, operation: Operation, texts: OperationTexts) -> OperationPlan:
     """Plan the operation on this node. Raises NotLeaderError if it needs the leader."""
     is_about_a_node = operation.name in NODE_OPERATIONS and operation.node_id != ETCD
     if node.config.engine == ETCD and not is_about_a_node:
@@ -54,7 +54,7 @@ def plan_here(node: Node, operation: Operation, wording: Wording) -> OperationPl
     view = query_quorum(node)
     if operation.name in ("add", "set_url"):
         view = replace(view, problem=_problem_at(node, operation))
-    plan = make_plan(view, operation, wording)
+    plan = make_plan(view, operation, texts)
     if plan.is_done and state.is_leader and state.configuration.index > state.commit_index:
         # A membership change takes effect as soon as it is stored, but until it is committed, a new
         # leader may overwrite it.

@@ -13,7 +13,7 @@ from django.utils.translation import gettext as _
 from django.utils.translation import ngettext
 
 from ...core.configuration import Configuration, Member
-from .wording import RESULT, Wording
+from .operation_texts import RESULT, OperationTexts
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,10 +80,10 @@ class OperationPlan:
     """After the operation was performed: the index of its log entry, or 0 if it has none."""
 
 
-Rule = Callable[[QuorumView, Operation, Wording], OperationPlan]
+Rule = Callable[[QuorumView, Operation, OperationTexts], OperationPlan]
 
 
-def make_plan(view: QuorumView, operation: Operation, wording: Wording = RESULT) -> OperationPlan:
+def make_plan(view: QuorumView, operation: Operation, texts: OperationTexts = RESULT) -> OperationPlan:
     rule = PLANS[operation.name]
     if operation.name == "remove" and operation.node_id in view.configuration.removed:
         # The reply to the first attempt may have been lost, especially if the leader removed
@@ -92,7 +92,7 @@ def make_plan(view: QuorumView, operation: Operation, wording: Wording = RESULT)
         return OperationPlan(done, is_done=True)
     if operation.name in MEMBER_OPERATIONS and operation.node_id not in view.configuration.by_id:
         return OperationPlan("", _no_member(view, operation.node_id))
-    return rule(view, operation, wording)
+    return rule(view, operation, texts)
 
 
 def _no_member(view: QuorumView, node_id: str) -> str:
@@ -156,7 +156,7 @@ def _unless_quorum_is_lost(text: str, view: QuorumView, after: QuorumView) -> Op
 # -- each operation
 
 
-def _add(view: QuorumView, operation: Operation, wording: Wording) -> OperationPlan:
+def _add(view: QuorumView, operation: Operation, texts: OperationTexts) -> OperationPlan:
     known = view.configuration.by_id.get(operation.node_id)
     names = {"node": operation.node_id, "url": operation.address}
     if known is not None and known.address == operation.address:
@@ -172,13 +172,13 @@ def _add(view: QuorumView, operation: Operation, wording: Wording) -> OperationP
     after = view.after(view.configuration.with_member(member))
     if operation.promote:
         after = replace(after, up=view.up | {operation.node_id})
-        text = _(wording.add_voter)
+        text = _(texts.add_voter)
     else:
-        text = _(wording.add_learner)
+        text = _(texts.add_learner)
     return OperationPlan(f"{text % names} {quorum_text(view, after)}", refusal)
 
 
-def _promote(view: QuorumView, operation: Operation, wording: Wording) -> OperationPlan:
+def _promote(view: QuorumView, operation: Operation, texts: OperationTexts) -> OperationPlan:
     node_id = operation.node_id
     member = view.configuration.by_id[node_id]
     if member.voter:
@@ -186,7 +186,7 @@ def _promote(view: QuorumView, operation: Operation, wording: Wording) -> Operat
             _("Node %(node)s already has a vote.") % {"node": node_id}, is_done=True
         )
     after = view.after(view.configuration.with_member(replace(member, voter=True)))
-    text = _(wording.promote) % {"node": node_id}
+    text = _(texts.promote) % {"node": node_id}
     text = f"{text} {quorum_text(view, after)}"
     refusal = _why_not_ready(view, node_id)
     if not refusal:
@@ -207,24 +207,24 @@ def _why_not_ready(view: QuorumView, node_id: str) -> str:
     return ""
 
 
-def _remove(view: QuorumView, operation: Operation, wording: Wording) -> OperationPlan:
+def _remove(view: QuorumView, operation: Operation, texts: OperationTexts) -> OperationPlan:
     node_id = operation.node_id
     if view.configuration.is_only_voter(node_id):
         refusal = _("Node %(node)s is the last voter. Without it there is no cluster.")
         return OperationPlan("", refusal % {"node": node_id})
     after = view.after(view.configuration.without_member(node_id))
-    text = _(wording.remove) % {"node": node_id}
+    text = _(texts.remove) % {"node": node_id}
     if node_id == view.leader_id:
-        text += " " + _(wording.replace_leader)
+        text += " " + _(texts.replace_leader)
     return _unless_quorum_is_lost(f"{text} {quorum_text(view, after)}", view, after)
 
 
-def _set_url(view: QuorumView, operation: Operation, wording: Wording) -> OperationPlan:
+def _set_url(view: QuorumView, operation: Operation, texts: OperationTexts) -> OperationPlan:
     member = view.configuration.by_id[operation.node_id]
     names = {"node": member.node_id, "url": operation.address, "old": member.address}
     if member.address == operation.address:
         return OperationPlan(_("Node %(node)s is already at %(url)s.") % names, is_done=True)
-    text = _(wording.set_url) % names
+    text = _(texts.set_url) % names
     text = f"{text} {quorum_text(view)}"
     if refusal := _why_url_is_taken(view, operation):
         return OperationPlan(text, refusal)
@@ -255,13 +255,13 @@ def transfer_target(view: QuorumView, leader_id: str | None) -> str:
     return max(candidates, key=lambda node_id: (view.match_index.get(node_id, 0), node_id))
 
 
-def _transfer(view: QuorumView, operation: Operation, wording: Wording) -> OperationPlan:
+def _transfer(view: QuorumView, operation: Operation, texts: OperationTexts) -> OperationPlan:
     target = operation.node_id or transfer_target(view, view.leader_id)
     facts = {"node": target, "leader": view.leader_id}
     if not target:
         refusal = _("No other voter can take over now, so node %(leader)s remains the leader.")
         return OperationPlan("", refusal % facts)
-    text = _(wording.transfer) % facts
+    text = _(texts.transfer) % facts
     text = f"{text} {quorum_text(view)}"
     if target == view.leader_id:
         return OperationPlan(_("Node %(node)s is already the leader.") % facts, is_done=True)
@@ -280,13 +280,13 @@ def _why_not_lead(view: QuorumView, node_id: str) -> str:
     return _why_not_ready(view, node_id)
 
 
-def _drain(view: QuorumView, operation: Operation, wording: Wording) -> OperationPlan:
+def _drain(view: QuorumView, operation: Operation, texts: OperationTexts) -> OperationPlan:
     node_id = operation.node_id
     others = view.up_voters - view.ineligible - {node_id}
     facts = {"node": node_id, "others": ", ".join(sorted(others))}
-    text = _(wording.drain) % facts
+    text = _(texts.drain) % facts
     if node_id == view.leader_id:
-        text += " " + _(wording.replace_leader)
+        text += " " + _(texts.replace_leader)
     if others:
         remaining = _("Nodes that can lead: %(others)s.") % facts
         return OperationPlan(f"{text} {remaining} {quorum_text(view)}")
@@ -295,13 +295,13 @@ def _drain(view: QuorumView, operation: Operation, wording: Wording) -> Operatio
     return OperationPlan(text, refusal % facts, may_force=is_follower)
 
 
-def _undrain(view: QuorumView, operation: Operation, wording: Wording) -> OperationPlan:
-    text = _(wording.undrain) % {"node": operation.node_id}
+def _undrain(view: QuorumView, operation: Operation, texts: OperationTexts) -> OperationPlan:
+    text = _(texts.undrain) % {"node": operation.node_id}
     return OperationPlan(f"{text} {quorum_text(view)}")
 
 
-def _snapshot(view: QuorumView, operation: Operation, wording: Wording) -> OperationPlan:
-    text = _(wording.snapshot)
+def _snapshot(view: QuorumView, operation: Operation, texts: OperationTexts) -> OperationPlan:
+    text = _(texts.snapshot)
     return OperationPlan(f"{text % {'node': operation.node_id}} {quorum_text(view)}")
 
 

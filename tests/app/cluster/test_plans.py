@@ -2,6 +2,7 @@
 
 import pytest
 
+from raft_config.cluster.operate.operation_texts import PREVIEW
 from raft_config.cluster.operate.plans import (
     PLANS,
     Operation,
@@ -9,7 +10,6 @@ from raft_config.cluster.operate.plans import (
     make_plan,
     transfer_target,
 )
-from raft_config.cluster.operate.wording import PREVIEW
 from raft_config.core.configuration import Configuration, Member
 
 URL = "http://{}.test/raft"

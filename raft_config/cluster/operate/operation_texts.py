@@ -9,7 +9,7 @@ from ...exceptions import noop
 
 
 @dataclass(frozen=True, slots=True)
-class Wording:
+class OperationTexts:
     """Sentences that are not translated yet."""
 
     add_voter: str
@@ -24,7 +24,7 @@ class Wording:
     snapshot: str
 
 
-PREVIEW: Final = Wording(
+PREVIEW: Final = OperationTexts(
     add_voter=noop(
         "Node %(node)s would be added at %(url)s, and get a vote once it has caught up."
     ),
@@ -41,7 +41,7 @@ PREVIEW: Final = Wording(
     snapshot=noop("Node %(node)s would write a snapshot of its values, and shorten its log."),
 )
 
-RESULT: Final = Wording(
+RESULT: Final = OperationTexts(
     add_voter=noop("Node %(node)s is added at %(url)s. It gets a vote once it has caught up."),
     add_learner=noop("Node %(node)s is added at %(url)s, without a vote."),
     promote=noop("Node %(node)s gets a vote."),
