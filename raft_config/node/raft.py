@@ -50,9 +50,7 @@ from ..exceptions import (
 )
 from ..process.queries import query_in_thread
 from ..process.refresher import refresher_of
-from ..process.threads import Call, run_in_thread
 from ..state_machine import AnyCommand, encode_command, entry_version
-from ..transport import tracing
 from ..transport.calls import Appended, Keys, Reached, RequiredIndex, read_reply
 from . import instruments
 from .copies import Standing
@@ -151,8 +149,10 @@ class RaftNode(Node):
         leader that is only busy, and send it the same change again.
         """
         url = self.address_of(leader_id)
-        call = Call(partial(self.transport.call, leader_id, url, name, payload, seconds))
-        run_in_thread(tracing.with_current_trace(call))
+        ask_leader = partial(self.transport.call, leader_id, url, name, payload, seconds)
+        call = self.time_limits.begin(ask_leader)  # a new thread for each call would cost more
+        if call is None:
+            return ask_leader()
         while not call.done.wait(POLL_SECONDS):
             if self._known_state().leader_id not in (leader_id, None):
                 raise PeerSilentError(f"Node {leader_id} did not answer, and no longer leads.")

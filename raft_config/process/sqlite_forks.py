@@ -115,10 +115,14 @@ class ConnectionGuard:
         return connection.connection is not None and not connection.closed_in_transaction
 
     def _create_guarded_cursor(self, name: str | None = None) -> GuardedCursor:
-        with forks.fork_gate.passing(self._resource):
-            self._connection.ensure_connection()  # a fork may have closed it just now
-            cursor = self._create_cursor(name)
-            return GuardedCursor(cursor, forks.fork_gate.enter(self._resource))
+        ticket = forks.fork_gate.enter(self._resource)
+        try:
+            if self._connection.connection is None:  # a fork has closed it just now
+                self._connection.ensure_connection()
+            return GuardedCursor(self._create_cursor(name), ticket)
+        except BaseException:
+            forks.fork_gate.leave(ticket)
+            raise
 
     def _guarded_batch_size(self, *arguments: Any, **options: Any) -> Any:
         """Since Django 6.0, this uses the driver's connection without a cursor."""
@@ -129,11 +133,14 @@ class ConnectionGuard:
         """Wrap a method that may begin or end a transaction."""
 
         def call(*arguments: Any, **options: Any) -> None:
-            with forks.fork_gate.passing(self._resource):
+            ticket = forks.fork_gate.enter(self._resource)  # as `passing`, which is slower
+            try:
+                method(*arguments, **options)
+            finally:
                 try:
-                    method(*arguments, **options)
-                finally:
                     self._update_tickets()
+                finally:
+                    forks.fork_gate.leave(ticket)
 
         return call
 
@@ -168,7 +175,11 @@ class GuardedCursor:
         self._cursor = cursor
         # Django never closes the cursor with which it begins a transaction. Follow the driver's
         # cursor, because `execute` returns it, and so it can outlive this object.
-        self._leave_gate = weakref.finalize(cursor, forks.fork_gate.leave, ticket)
+        ticket.ends_with = weakref.ref(cursor, lambda _: forks.fork_gate.leave(ticket))
+        self._ticket = ticket
+        # Each query uses these, and `__getattr__` is slow.
+        self.execute = cursor.execute
+        self.fetchall = cursor.fetchall
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self._cursor, name)
@@ -180,7 +191,7 @@ class GuardedCursor:
         try:
             self._cursor.close()
         finally:
-            self._leave_gate()
+            forks.fork_gate.leave(self._ticket)
 
 
 def guard(connection: BaseDatabaseWrapper) -> None:

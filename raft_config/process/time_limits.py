@@ -11,6 +11,8 @@ a thread `raft-answer`, on a connection of its own, and the worker only waits fo
 
 An overdue call is not cancelled, so it may still take effect: a large snapshot is installed anyway.
 The call is cut off when its process exits, unless it is within `delaying_exit`.
+
+A follower also calls its leader in these threads, because they are kept for the next call.
 """
 
 from __future__ import annotations
@@ -110,16 +112,11 @@ class TimeLimits:
         """
         if needs_callers_connection(self._alias):
             return work()
-        # With the caller's context, its queries belong to the trace of the request.
-        context = copy_context()
-        call = Call(lambda inbox: context.run(self._run_call, work, inbox))
         with self._lock:
             overdue = self._overdue.setdefault(kind, OverdueCalls())
             seconds = overdue.patience(seconds)
-            inbox = self._idle.pop() if self._idle else None
-        if inbox is not None:
-            inbox.put(call)
-        elif not try_spawn("raft-answer", partial(self._serve, call)):
+        call = self.begin(work)
+        if call is None:
             return work()
         wait(call.done, seconds)
         if call.done.is_set():
@@ -127,6 +124,19 @@ class TimeLimits:
         with self._lock:
             overdue.add(call)
             raise overdue.error()
+
+    def begin(self, work: Callable[[], Result]) -> Call[Result] | None:
+        """Give the work to an idle thread, or to a new one. Return None if none can be started."""
+        # With the caller's context, its queries belong to the trace of the request.
+        context = copy_context()
+        call = Call(lambda inbox: context.run(self._run_call, work, inbox))
+        with self._lock:
+            inbox = self._idle.pop() if self._idle else None
+        if inbox is not None:
+            inbox.put(call)
+        elif not try_spawn("raft-answer", partial(self._serve, call)):
+            return None
+        return call
 
     def run_in_turn(self, kind: str, work: Callable[[], Result], seconds: float) -> Result:
         """Like `run`, but first wait until fewer than MAX_AT_ONCE callers of this kind are served.
