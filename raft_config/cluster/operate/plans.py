@@ -83,7 +83,9 @@ class OperationPlan:
 Rule = Callable[[QuorumView, Operation, OperationTexts], OperationPlan]
 
 
-def make_plan(view: QuorumView, operation: Operation, texts: OperationTexts = RESULT) -> OperationPlan:
+def make_plan(
+    view: QuorumView, operation: Operation, texts: OperationTexts = RESULT
+) -> OperationPlan:
     rule = PLANS[operation.name]
     if operation.name == "remove" and operation.node_id in view.configuration.removed:
         # The reply to the first attempt may have been lost, especially if the leader removed
