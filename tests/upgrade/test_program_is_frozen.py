@@ -101,6 +101,7 @@ def test_program_uses_no_internal_name(offered):
         ("b9141fbb", "test_program_1_0_0rc1.py"),
         ("480f37d7", "test_program_1_0_0.py"),
         ("c611763a", "test_program_1_1_0.py"),
+        ("f4f7ad33", "test_program_1_2_0.py"),
     ],
 )
 def test_program_passes_on_its_release(commit, program, tmp_path):

@@ -49,7 +49,7 @@ NEW_FORMS = {
 }
 """What the first two releases cannot apply, each with the exit code of its success."""
 
-LAST_RELEASE = "26fa1057"
+LAST_RELEASE = "513f9a54"
 BEFORE_EDITS_IN_ROLLOUTS = "dab8e77f"
 BEFORE_ABRIDGED_SNAPSHOTS = "8a2b8e88"
 
@@ -109,6 +109,8 @@ def check_new_forms_are_accepted(nodes: Cluster) -> None:
     "commit",
     [
         pytest.param(LAST_RELEASE, id="last_release"),
+        "f4f7ad33",
+        "26fa1057",
         "c611763a",
         "480f37d7",
         "9fd84880",
