@@ -17,6 +17,7 @@ URLS = """
 from django.apps import apps
 from django.http import HttpResponse
 from django.urls import path
+from django.views.decorators.cache import cache_page
 
 MAX_ITEMS = 30
 
@@ -32,7 +33,11 @@ else:
 def user(request):
     return HttpResponse(str(request.user.is_authenticated))
 
-urlpatterns = [path("", page), path("user", user)]
+@cache_page(3600)
+def cached_page(request, case):
+    return page(request)
+
+urlpatterns = [path("", page), path("user", user), path("cached/<case>", cached_page)]
 """
 
 SERVE = """
@@ -61,6 +66,14 @@ CASES = {
 }
 """The value, and the cookie that the visitor sends."""
 
+STAFF = "Conditional(30, {'staff': 50})"
+CACHED_CASES = {
+    "a hit of cache_page, without rules": ["30"],
+    "a hit, with a rule on staff": [STAFF],
+    "the same on a second copy": ["Conditional(40, {'staff': 50})", STAFF],
+}
+"""The values that the setting has in turn. The page is cached with each; the last is measured."""
+
 Page = tuple["subprocess.Popen[str]", str]
 """The process that serves it, and its path."""
 
@@ -81,6 +94,12 @@ def main() -> None:
         for name, (value, cookie) in CASES.items():
             project.run(WITH_APP, "-c", SET % value)
             compare(name, [(process, "/") for process in both], cookie, options)
+        for number, (name, values) in enumerate(CACHED_CASES.items()):
+            pages = [(process, f"/cached/{number}") for process in both]
+            for value in values:
+                project.run(WITH_APP, "-c", SET % value)
+                serve(*pages[1], requests=1, cookie="")
+            compare(name, pages, "", options)
         pages = [(both[0], "/"), (both[0], "/user")]
         compare(
             "without the app, a page that asks for the user, as a share must", pages, "", options

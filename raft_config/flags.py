@@ -247,6 +247,9 @@ class _FlagCheck:
         """Return the refusal as a response, or None if the view may be called. Raises Http404."""
         if isinstance(self.redirect_to, str) and self.redirect_to in declared():
             raise TypeError(f"{self.redirect_to} is not a URL. For two flags, use two decorators.")
+        if visitor := served_visitor():
+            name = declared_name(self.flag.removeprefix("!"))
+            visitor.required_flags[name] = not self.flag.startswith("!")
         if self._api_call is None:
             return None if self._has_flag(self.request) else self._refuse(self.request)
         has_rules = _has_rules(self.flag)

@@ -11,9 +11,11 @@ from __future__ import annotations
 
 import asyncio
 import inspect
+import logging
 from collections.abc import Callable
 from contextlib import suppress
 from contextvars import ContextVar
+from functools import cache
 from importlib import import_module
 from typing import Any, Final, TypeVar, cast
 from urllib.parse import urlsplit
@@ -27,7 +29,9 @@ from django.urls import resolve
 from django.utils.cache import patch_cache_control, patch_vary_headers
 from django.utils.decorators import sync_and_async_middleware
 
+from ._hooks import hook
 from .background.timed_work import timed_work
+from .compat import wrap_cache_middleware
 from .conf import get_config
 from .conf.loader import cookie_options
 from .exceptions import ConfigurationError, RaftConfigError
@@ -35,6 +39,8 @@ from .live import wait_until_applied
 from .live.cache import latest
 from .live.pins import Pin, pin, written
 from .live.visitors import VISITOR_COOKIE, RequestVisitor, current_visitor
+
+logger = logging.getLogger("raft_config")
 
 INDEX_HEADER: Final = "X-Raft-Config-Index"
 INDEX_COOKIE: Final = "raft_config_index"
@@ -111,11 +117,23 @@ def _per_request(
 def _prepare() -> None:
     """Called when a web server loads the middleware."""
     timed_work.start()  # scheduled changes must not wait for the first visitor
+    _notice_cached_pages()
     with suppress(ConfigurationError):  # the checks report it
         if get_config().context:
             from .live.api_requests import notice_api_requests  # noqa: PLC0415 - only then
 
             notice_api_requests()
+
+
+@cache
+def _notice_cached_pages() -> None:
+    """Let `cache_page` respect rules. That code is loaded only if the site caches a page."""
+    if not wrap_cache_middleware(hook("fetch_page"), hook("store_page")):
+        logger.warning(
+            "The cache middleware of this Django release is unknown to raft_config, so cache_page "
+            "may give one visitor's value of a setting with rules to another. Upgrade raft_config, "
+            "or put @cache_control(private=True) below cache_page on such views."
+        )
 
 
 def _end_visit(visitor: RequestVisitor, request: HttpRequest, response: HttpResponseBase) -> None:

@@ -5,7 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 
+from django.http import HttpRequest
+
 from ..schema import Conditional, declared, own
+from ..schema.conditions.conditional import SHARE
 from ..schema.strict_json import UnreadableValue
 from .attributes import lower_names
 from .cache import state
@@ -37,6 +40,11 @@ class FlagVisitor(Visitor):
         if own_id or self._around is None:
             return own_id
         return self._around.visitor_id
+
+    def takes_from(self, request: HttpRequest | None, attributes: frozenset[str]) -> bool:
+        if self._has_given(attributes) or (self._targeting_key and SHARE in attributes):
+            return False
+        return self._around is not None and self._around.takes_from(request, attributes)
 
     def refresh(self) -> None:
         super().refresh()

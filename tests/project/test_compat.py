@@ -3,6 +3,7 @@
 import ast
 import gc
 import importlib
+import inspect
 import signal
 import socket
 import subprocess
@@ -11,18 +12,26 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextvars import ContextVar, copy_context
 from pathlib import Path
+from types import SimpleNamespace
 
 import django
 import pytest
 import requests
 from asgiref.local import Local
+from asgiref.sync import async_to_sync
 from celery.apps import worker as celery_worker
-from django.contrib.auth.models import Group, User
+from django.contrib.auth.middleware import AuthenticationMiddleware, get_user
+from django.contrib.auth.models import AnonymousUser, Group, User
+from django.contrib.sessions.backends.base import SessionBase
 from django.core.mail import EmailMessage
 from django.db import close_old_connections, connection
 from django.db.models import Count
 from django.db.utils import ConnectionHandler
+from django.http import HttpResponse
+from django.middleware.cache import FetchFromCacheMiddleware as Fetch
+from django.middleware.cache import UpdateCacheMiddleware as Update
 from django.utils.functional import SimpleLazyObject
+from django.views.decorators.cache import cache_page
 from rest_framework.request import Request
 
 from raft_config import compat
@@ -150,6 +159,30 @@ def test_response_of_urllib3_has_its_socket():
             accepted.sendall(b"HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n")
             with asked.result() as response:
                 assert compat.socket_of(response.raw).getpeername() == address
+
+
+def test_user_of_a_request_is_known_by_each_of_its_objects(rf):
+    request = rf.get("/")
+    request.session = SessionBase()
+    AuthenticationMiddleware(print).process_request(request)
+    users = [request.user, get_user(request), async_to_sync(request.auser)()]
+    assert all(compat.is_user_of(request, user) for user in users)
+    assert not compat.is_user_of(request, AnonymousUser())
+
+
+def test_cache_middleware_is_wrapped_and_needs_only_get_and_set_of_another_cache(rf, monkeypatch):
+    monkeypatch.setattr(Fetch, "process_request", inspect.unwrap(Fetch.process_request))
+    monkeypatch.setattr(Update, "process_response", inspect.unwrap(Update.process_response))
+    entries = {}
+    other = SimpleNamespace(get=entries.get, set=lambda key, value, _: entries.update({key: value}))
+
+    def with_other_cache(method, middleware, *arguments):
+        return method(compat.MiddlewareWithCache(middleware, other), *arguments)
+
+    assert compat.wrap_cache_middleware(with_other_cache, with_other_cache)
+    view = cache_page(60)(lambda _request: HttpResponse())
+    assert view(rf.get("/")) is view(rf.get("/"))
+    assert len(entries) == 2
 
 
 def foreign_names(path):

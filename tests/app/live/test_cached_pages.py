@@ -1,0 +1,600 @@
+"""A cached page is given only to visitors who would have got the same page from the view."""
+
+import os
+import pickle
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+
+import pytest
+from asgiref.sync import async_to_sync
+from django.contrib.auth.models import User
+from django.core.cache import cache
+from django.db import OperationalError
+from django.http import HttpResponse
+from django.middleware.cache import CacheMiddleware
+from django.template import engines
+from django.template.response import SimpleTemplateResponse
+from django.test import AsyncClient, Client, RequestFactory
+from django.urls import clear_url_caches, path
+from django.utils.cache import get_cache_key
+from django.utils.decorators import decorator_from_middleware, method_decorator
+from django.views.decorators.cache import cache_control, cache_page
+from django.views.decorators.vary import vary_on_cookie, vary_on_headers
+from openfeature.evaluation_context import EvaluationContext
+from rest_framework.authentication import BaseAuthentication
+from rest_framework.response import Response
+from rest_framework.views import APIView
+
+from raft_config import Conditional, Setting, config, middleware, rollouts
+from raft_config.conf.problem_log import OngoingProblems
+from raft_config.flags import flag_is_active, flag_required
+from raft_config.live import cached_pages
+from raft_config.live.visitors import VISITOR_COOKIE
+from raft_config.openfeature import RaftConfigProvider
+from raft_config.rollouts import counting
+from raft_config.testing import override_config
+
+from ...system.e2e.redis_server import Redis
+
+USERS = {
+    "ada": User(username="ada", is_staff=True),
+    "eve": User(username="eve", is_staff=True),
+    "bob": User(username="bob"),
+}
+STAFF = Conditional(False, {"staff": True})
+UNCHECKED = "that only the view finds"
+SITE_CACHE = [
+    "django.middleware.cache.UpdateCacheMiddleware",
+    f"{__name__}.log_in",
+    "django.middleware.cache.FetchFromCacheMiddleware",
+]
+
+cached = cache_page(600)
+urlpatterns = []
+renders = []
+tenant = threading.local()
+
+
+def log_in(get_response):
+    """In place of a session, which would make each response vary by cookie."""
+
+    def respond(request):
+        if user := USERS.get(request.headers.get("Session")):
+            request.user = user
+        return get_response(request)
+
+    return respond
+
+
+def context(request):
+    shop = getattr(request, "shop", None) or getattr(tenant, "shop", None)
+    return {"country": request.headers.get("Country"), "shop": shop}
+
+
+@pytest.fixture(autouse=True)
+def _site(transactional_db, settings, set_raft_config, tmp_path, monkeypatch):
+    settings.ROOT_URLCONF = __name__
+    settings.MIDDLEWARE = [*settings.MIDDLEWARE, f"{__name__}.log_in"]
+    declarations = {"NEW": Setting(False), "OTHER": Setting(False), "LIMIT": Setting(0)}
+    set_raft_config(SETTINGS=declarations, CONTEXT=context, VERSION_FILE=tmp_path / "version")
+    monkeypatch.setattr(cached_pages, "_logged", OngoingProblems())
+    renders.clear()
+    cache.clear()
+    yield
+    cache.clear()
+
+
+@pytest.fixture
+def for_staff():
+    with override_config(NEW=STAFF):
+        yield
+
+
+def serve(view):
+    urlpatterns[:] = [path("page/", view, name="page")]
+    clear_url_caches()
+
+
+def visit(user="", **headers):
+    return Client().get("/page/", headers={"Session": user, **headers})
+
+
+def visit_by_asgi(user="", **headers):
+    return async_to_sync(AsyncClient().get)("/page/", headers={"Session": user, **headers})
+
+
+def texts(*users, visit=visit):
+    return [visit(user).text for user in users]
+
+
+def answer(value):
+    renders.append(value)
+    return HttpResponse(str(value))
+
+
+def page(_request):
+    return answer(config.NEW)
+
+
+async def async_page(request):
+    return page(request)
+
+
+def limit(_request):
+    return answer(config.LIMIT)
+
+
+# -- each visitor gets their own value
+
+
+@pytest.fixture(scope="module")
+def redis(tmp_path_factory):
+    server = Redis(tmp_path_factory.mktemp("redis"))
+    yield server
+    server.stop()
+
+
+NEEDS_REDIS = pytest.mark.skipif(
+    os.environ.get("RAFT_CONFIG_TEST_REDIS") != "1", reason="needs redis-server: see .ci/setup"
+)
+
+
+@pytest.fixture(params=["local", pytest.param("redis", marks=[NEEDS_REDIS, pytest.mark.long])])
+def each_cache(request, settings):
+    if request.param == "redis":
+        backend = "django.core.cache.backends.redis.RedisCache"
+        location = request.getfixturevalue("redis").url
+        settings.CACHES = {"default": {"BACKEND": backend, "LOCATION": location}}
+    cache.clear()
+
+
+@pytest.mark.parametrize("get", [visit, visit_by_asgi], ids=["WSGI", "ASGI"])
+@pytest.mark.parametrize("view", [page, async_page])
+def test_staff_and_others_each_get_their_own_copy(each_cache, for_staff, view, get, caplog):
+    serve(cached(view))
+    for users in (["ada", "", "bob", "eve", ""], ["", "ada", "bob", "eve", "ada"]):
+        cache.clear()
+        renders.clear()
+        assert texts(*users, visit=get) == [str(user in {"ada", "eve"}) for user in users]
+        assert sorted(renders) == [False, True]
+    assert not caplog.records
+
+
+def test_hit_under_asgi_looks_up_the_user_of_a_real_session():
+    config.NEW = STAFF
+    serve(cached(async_page))
+    client = AsyncClient()
+    client.force_login(User.objects.create_user("ada", is_staff=True))
+    assert visit().text == "False"
+    responses = [async_to_sync(client.get)("/page/") for _ in range(2)]
+    assert [(each.text, each["Vary"]) for each in responses] == [("True", "Cookie")] * 2
+    assert renders == [False, True]
+
+
+def in_thread(request):
+    with ThreadPoolExecutor() as pool:
+        return pool.submit(lambda: config.context(request).NEW).result()
+
+
+def by_open_feature(_request, targeting_key=None):
+    details = RaftConfigProvider().resolve_boolean_details(
+        "NEW", default_value=False, evaluation_context=EvaluationContext(targeting_key)
+    )
+    return details.value
+
+
+def by_template(text, request):
+    template = engines["django"].from_string("{% load raft_config %}" + text)
+    return template.render(request=request)
+
+
+WAYS_TO_READ = {
+    "item": lambda _request: config["NEW"],
+    "get_many": lambda _request: config.get_many("NEW")["NEW"],
+    "aread": lambda _request: async_to_sync(config.aread)("NEW"),
+    "explain": lambda _request: config.explain("NEW").value,
+    "flag_is_active": lambda request: flag_is_active(request, "new"),
+    "context of the request": lambda request: config.context(request).NEW,
+    "context with more": lambda request: config.context(request, plan="pro").NEW,
+    "context of the user": lambda request: config.context(user=request.user).NEW,
+    "thread": in_thread,
+    "OpenFeature": by_open_feature,
+    "OpenFeature with a key": partial(by_open_feature, targeting_key="7"),
+    "setting tag": partial(by_template, '{% setting "NEW" %}'),
+    "flag tag": partial(by_template, '{% flag "NEW" %}True{% else %}False{% endflag %}'),
+}
+
+
+@pytest.mark.parametrize("read", WAYS_TO_READ.values(), ids=WAYS_TO_READ)
+def test_every_way_to_read_counts(for_staff, read, caplog):
+    serve(cached(lambda request: answer(read(request))))
+    assert texts("ada", "", "eve", "bob") == ["True", "False", "True", "False"]
+    assert len(renders) == 2
+    assert not caplog.records
+
+
+def test_read_in_a_template_that_is_rendered_after_the_view_counts(for_staff):
+    template = engines["django"].from_string('{% load raft_config %}{% setting "NEW" %}')
+    serve(cached(lambda _request: SimpleTemplateResponse(template)))
+    assert texts("ada", "", "eve") == ["True", "False", "True"]
+
+
+def test_read_in_front_of_the_cache_counts(for_staff):
+    inner = cached(lambda request: answer(request.is_new))
+
+    def view(request):
+        request.is_new = config.NEW
+        return inner(request)
+
+    serve(view)
+    assert texts("ada", "", "eve", "") == ["True", "False", "True", "False"]
+    assert len(renders) == 2
+
+
+def test_context_around_the_cache_is_the_visitor_of_a_hit(caplog):
+    inner = cached(page)
+
+    def view(request):
+        with config.context(request, shop=request.headers["Shop"]):
+            return inner(request)
+
+    serve(view)
+    with override_config(NEW=Conditional(False, {"shop is a": True})):
+        assert [visit(Shop=shop).text for shop in "abac"] == ["True", "False", "True", "False"]
+    assert len(renders) == 2
+    assert not caplog.records
+
+
+def test_page_that_names_only_the_user_puts_no_anonymous_visitor_into_a_share(caplog):
+    serve(cached(lambda request: answer(config.context(user=request.user).NEW)))
+    with override_config(NEW=Conditional(False, {"99.99 %": True})):
+        responses = [visit(user) for user in ("ada", "", "", "bob")]
+    assert [each.text for each in responses] == ["True", "False", "False", "True"]
+    assert not any(each.cookies for each in responses)
+    assert not caplog.records
+
+
+def test_new_visitor_of_a_hit_gets_a_cookie_of_their_own_and_keeps_their_share():
+    serve(cached(page))
+    with override_config(NEW=Conditional(False, {"50 %": True})):
+        firsts = [visit() for _ in range(30)]
+        ids = [response.cookies[VISITOR_COOKIE].value for response in firsts]
+        serve(page)
+        uncached = [visit(Cookie=f"{VISITOR_COOKIE}={each}").text for each in ids]
+    assert [response.text for response in firsts] == uncached
+    assert len(set(ids)) == 30
+    assert len(renders) == 30 + 2
+
+
+def test_each_combination_of_values_has_one_copy(for_staff):
+    serve(cached(lambda _request: answer((config.NEW, config.OTHER))))
+    visitors = [(user, country) for user in ("ada", "bob") for country in ("CH", "DE")] * 2
+    with override_config(OTHER=Conditional(False, {"country is CH": True})):
+        for user, country in visitors:
+            assert visit(user, Country=country).text == str((user == "ada", country == "CH"))
+    assert len(renders) == 4
+
+
+def test_rule_on_a_header_counts_also_where_the_page_varies_by_cookie():
+    serve(cached(vary_on_cookie(page)))
+    with override_config(NEW=Conditional(False, {"country is CH": True})):
+        assert visit(Country="CH", Cookie="consent=1").text == "True"
+        assert visit(Country="DE", Cookie="consent=1").text == "False"
+
+
+@pytest.mark.parametrize("key_prefix", [None, "own"])
+def test_cache_of_the_whole_site_around_cache_page_keeps_the_copies_apart(settings, key_prefix):
+    settings.MIDDLEWARE = SITE_CACHE
+    serve(cache_page(600, key_prefix=key_prefix)(page))
+    with override_config(NEW=Conditional(False, {"country is CH": True})):
+        for country in ["CH", "DE"] * 4:
+            assert visit(Country=country).text == str(country == "CH")
+    assert len(renders) <= 3
+
+
+def test_subclass_of_the_middleware_with_a_computed_prefix_gets_copies_too(for_staff):
+    class ByHost(CacheMiddleware):
+        key_prefix = property(lambda _self: "host", lambda _self, _prefix: None)
+
+    serve(decorator_from_middleware(ByHost)(page))
+    assert texts("ada", "", "eve", "") == ["True", "False", "True", "False"]
+    assert len(renders) == 2
+
+
+# -- changes
+
+
+def test_switch_off_and_resume_reach_a_cached_page_at_once():
+    config.NEW = STAFF
+    serve(cached(page))
+    assert texts("ada") == ["True"]
+    config.switch_off("NEW")
+    assert texts("ada", "") == ["False", "False"]
+    config.resume("NEW")
+    assert texts("ada", "") == ["True", "False"]
+    assert renders == [True, False]
+
+
+def test_copy_is_not_stored_if_the_setting_changes_while_it_is_rendered():
+    changes = []
+
+    def view(request):
+        if changes:
+            config.NEW = changes.pop()
+        return page(request)
+
+    config.NEW = STAFF
+    serve(cached(view))
+    visit("ada")
+    changes.append(Conditional(True))
+    assert texts("") == ["True"]
+    config.NEW = STAFF
+    assert texts("") == ["False"]
+
+
+def test_page_with_a_setting_that_is_no_longer_declared_is_rendered_again(update_raft_config):
+    serve(cached(page))
+    with override_config(NEW=STAFF):
+        visit("ada")
+    update_raft_config(SETTINGS={"LIMIT": Setting(0)})
+    serve(cached(lambda _request: answer("next release")))
+    assert texts("", "") == ["next release"] * 2
+    assert len(renders) == 2
+
+
+def test_roll_out_counts_a_hit_only_if_the_page_would_have_read_the_setting():
+    config.NEW = STAFF
+    rollouts.start("OTHER", True, steps=[("50 %", "1d")])
+    serve(cached(lambda _request: answer(config.NEW and config.OTHER)))
+    counting.ended.clear()
+    texts("ada", "ada", "bob", "bob")
+    counted = [draw.visitor_id for visit, _counts, _at in counting.ended for draw in visit.draws]
+    assert counted == ["ada", "ada"]
+    assert len(renders) == 2
+
+
+def test_purging_by_djangos_key_drops_all_copies(each_cache, for_staff):
+    serve(cached(page))
+    texts("", "ada")
+    assert cache.delete(get_cache_key(RequestFactory().get("/page/")))
+    assert texts("", "ada", "", "ada") == ["False", "True", "False", "True"]
+    assert len(renders) == 4
+
+
+# -- what stays as it is
+
+
+def stored():
+    """The keys of the local cache, with the attributes of each stored object."""
+    entries = {key: pickle.loads(value) for key, value in cache._cache.items()}  # noqa: S301
+    return {key: sorted(getattr(value, "__dict__", value)) for key, value in entries.items()}
+
+
+def test_page_without_rules_has_the_same_key_headers_and_object(for_staff, monkeypatch):
+    serve(cached(limit))
+
+    def traces():
+        cache.clear()
+        responses = [visit("ada"), visit()]
+        return stored(), [sorted(response.headers) for response in responses]
+
+    with_app = traces()
+    for method in ("process_request", "process_response"):
+        monkeypatch.setattr(CacheMiddleware, method, getattr(CacheMiddleware, method).__wrapped__)
+    assert with_app == traces()
+    assert len(renders) == 2
+
+
+def test_hit_on_a_page_without_rules_makes_no_query(django_assert_num_queries):
+    config.NEW = STAFF
+    serve(cached(limit))
+    client = Client()
+    client.force_login(User.objects.create_user("ada"))
+    client.get("/page/")
+    with django_assert_num_queries(0):
+        assert "Vary" not in client.get("/page/")
+
+
+def test_private_page_is_not_stored(for_staff):
+    serve(cached(cache_control(private=True)(page)))
+    assert texts("ada", "") == ["True", "False"]
+    assert not stored()
+
+
+# -- the bound
+
+
+def test_past_the_bound_a_page_is_rendered_but_not_stored(each_cache, caplog):
+    customers = [str(number) for number in range(1, cached_pages.MAX_COPIES + 3)]
+    serve(cached(limit))
+    rules = {f"country is {customer}": int(customer) for customer in customers}
+    with override_config(LIMIT=Conditional(0, rules)):
+        for _round in range(2):
+            renders.clear()
+            responses = [visit(Country=customer) for customer in customers]
+            assert [response.text for response in responses] == customers
+    assert renders == [65, 66]
+    assert {response["Cache-Control"] for response in responses} == {"max-age=600"}
+    assert [record.getMessage()[:35] for record in caplog.records] == [
+        "A cached page of page has 64 copies"
+    ]
+
+
+def test_response_that_is_not_stored_takes_no_place(monkeypatch):
+    monkeypatch.setattr(cached_pages, "MAX_COPIES", 2)
+    serve(cached(lambda request: HttpResponse(status=404) if config.LIMIT == 1 else limit(request)))
+    with override_config(LIMIT=Conditional(0, {"user is ada": 1, "user is bob": 2})):
+        assert texts("", "ada", "bob", "bob") == ["0", "", "2", "2"]
+    assert renders == [0, 2]
+
+
+# -- where only the view finds the visitor
+
+
+class Token(BaseAuthentication):
+    def authenticate(self, request):
+        name = request.headers.get("Authorization") or request.headers.get("Key")
+        return (USERS[name], None) if name else None
+
+
+def api(*decorators):
+    class Api(APIView):
+        authentication_classes = (Token,)
+
+        @method_decorator(decorators)
+        def get(self, _request):
+            renders.append(config.NEW)
+            return Response(config.NEW)
+
+    return Api.as_view()
+
+
+def test_cache_on_the_handler_of_drf_knows_the_user_of_a_token(for_staff, caplog):
+    serve(api(cached))
+    assert [visit(Key=name).text for name in ("ada", "bob", "eve")] == ["true", "false", "true"]
+    assert len(renders) == 2
+    assert not caplog.records
+
+
+@pytest.mark.parametrize("name", ["ada", "bob"])
+def test_cache_in_front_of_drf_stores_as_before_and_warns_once(for_staff, name, caplog):
+    serve(cached(api()))
+    for _round in range(2):
+        cache.clear()
+        assert visit(Key=name).text == visit().text
+    assert len(renders) == 2
+    (record,) = caplog.records
+    assert record.getMessage().startswith("The cached page of page reads NEW for a user")
+
+
+def test_cache_in_front_of_drf_that_varies_by_token_is_left_alone(caplog):
+    serve(cached(vary_on_headers("Authorization")(api())))
+    with override_config(NEW=Conditional(False, {"staff and 99.99 %": True, "0.01 %": False})):
+        responses = [visit(Authorization=name) for name in ("ada", "bob") * 2]
+    assert [response.text for response in responses] == ["true", "false"] * 2
+    assert len(renders) == 2
+    assert not any(response.cookies for response in responses)
+    assert not caplog.records
+
+
+def test_flag_in_front_of_the_cache_is_not_checked_again(for_staff, caplog):
+    serve(flag_required("NEW")(cache_page(600, key_prefix="own")(api())))
+    statuses = [visit(Key=name).status_code for name in ("ada", "bob", "eve")]
+    assert statuses == [200, 404, 200]
+    assert len(renders) == 1
+    assert UNCHECKED not in caplog.text
+
+
+def test_number_that_flag_required_checks_still_has_a_copy_for_each_value():
+    serve(flag_required("LIMIT")(cached(limit)))
+    with override_config(LIMIT=Conditional(1, {"staff": 9})):
+        assert texts("ada", "bob") == ["9", "1"]
+
+
+def shop_on_request(request):
+    request.shop = "acme"
+    return answer((config.NEW, config.OTHER))
+
+
+def shop_in_thread(_request):
+    tenant.shop = "acme"
+    try:
+        return answer((config.NEW, config.OTHER))
+    finally:
+        del tenant.shop
+
+
+def shop_in_context(_request):
+    return answer(tuple(config.context(shop="acme").get_many("NEW", "OTHER").values()))
+
+
+@pytest.mark.parametrize("view", [shop_on_request, shop_in_thread, shop_in_context])
+def test_tenant_that_the_view_sets_keeps_its_values_and_its_cache(view, caplog):
+    serve(cached(view))
+    rule = Conditional(False, {"shop is acme": True})
+    with override_config(NEW=rule, OTHER=rule):
+        assert texts("", "", "") == ["(True, True)"] * 3
+        renders.clear()
+        assert texts("", "") == ["(True, True)"] * 2
+    assert not renders
+    assert [UNCHECKED in record.getMessage() for record in caplog.records] == [True, True]
+
+
+def test_other_rules_are_still_checked_beside_such_a_tenant(for_staff):
+    serve(cached(shop_on_request))
+    with override_config(OTHER=Conditional(False, {"shop is acme": True})):
+        assert texts(*["ada", ""] * 3) == ["(True, True)", "(False, True)"] * 3
+
+
+def test_read_for_another_user_does_not_hide_that_for_the_visitor(for_staff, caplog):
+    serve(cached(lambda _request: answer((config.NEW, config.context(user=USERS["bob"]).NEW))))
+    assert texts("ada", "") == ["(True, False)", "(False, False)"]
+    assert not caplog.records
+
+
+def test_subclass_that_finds_pages_in_its_own_way_gets_the_warning(for_staff, caplog):
+    class Own(CacheMiddleware):
+        def process_request(self, request):
+            request._cache_update_cache = True
+
+    serve(decorator_from_middleware(Own)(page))
+    visit("ada")
+    assert UNCHECKED in caplog.text
+
+
+def test_tests_of_a_project_get_no_hint(for_staff, caplog, monkeypatch):
+    monkeypatch.setattr(cached_pages, "wants_hints", lambda: False)
+    serve(cached(api()))
+    visit(Key="ada")
+    assert not caplog.records
+
+
+# -- failures
+
+
+def test_context_that_needs_the_view_is_logged_once_and_not_at_each_hit(update_raft_config, caplog):
+    update_raft_config(CONTEXT=lambda request: {"shop": request.shop})
+    serve(cached(shop_on_request))
+    with override_config(NEW=Conditional(False, {"shop is other": True})):
+        assert texts("", "", "") == ["(False, False)"] * 3
+    assert len(renders) == 1
+    assert [record.levelname for record in caplog.records] == ["WARNING"]
+
+
+@pytest.fixture
+def outages(update_raft_config):
+    """Each item makes one lookup of the visitor's plan fail."""
+    errors = []
+
+    def plan_of(user):
+        if errors:
+            raise errors.pop()
+        return {"plan": "pro" if user.is_staff else "free"}
+
+    update_raft_config(USER_CONTEXT=plan_of)
+    with override_config(NEW=Conditional(False, {"plan is pro": True})):
+        yield errors
+
+
+def test_while_the_database_is_down_a_hit_gets_the_page_with_the_base_value(outages):
+    serve(cached(page))
+    texts("ada", "")
+    outages.append(OperationalError())
+    assert texts("ada", "ada") == ["False", "True"]
+    assert len(renders) == 2
+
+
+def test_page_is_not_stored_under_a_value_that_came_from_an_outage(outages):
+    serve(cached(page))
+    visit("ada")
+    outages.append(OperationalError())
+    assert texts("ada", "") == ["True", "False"]
+
+
+def test_unknown_cache_middleware_is_left_alone_with_a_warning(monkeypatch, caplog):
+    monkeypatch.delattr("django.middleware.cache.UpdateCacheMiddleware.process_response")
+    fetch = CacheMiddleware.process_request
+    middleware._notice_cached_pages.__wrapped__()
+    assert CacheMiddleware.process_request is fetch
+    assert "The cache middleware of this Django release is unknown" in caplog.text
