@@ -68,7 +68,7 @@ CASES = {
 
 STAFF = "Conditional(30, {'staff': 50})"
 CACHED_CASES = {
-    "a hit of cache_page, without rules": ["30"],
+    "a hit of cache_page, without rules": ["Conditional(30)"],
     "a hit, with a rule on staff": [STAFF],
     "the same on a second copy": ["Conditional(40, {'staff': 50})", STAFF],
 }

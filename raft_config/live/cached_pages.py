@@ -38,7 +38,14 @@ from ..schema.conditions.conditional import SHARE
 from .attributes import USER_ATTRIBUTES, is_logged_in
 from .pins import current
 from .reader import Reader
-from .visitors import CACHING_VISITOR, RequestVisitor, Visitor, current_visitor, visiting
+from .visitors import (
+    CACHING_VISITOR,
+    RequestVisitor,
+    Visitor,
+    current_visitor,
+    served_visitor,
+    visiting,
+)
 
 logger = logging.getLogger("raft_config")
 
@@ -74,11 +81,10 @@ def fetch_page(fetch: Callable[..., Any], middleware: Any, request: HttpRequest)
     page = fetch(middleware, request)
     if page is not None and not hasattr(page, _STAMP):
         return page
-    visitor = current_visitor.get()
-    served = visitor and visitor.served()
-    if visitor is None or served is None or served.request is None:
+    served = served_visitor()
+    if served is None:
         return page
-    search = Search(visitor, getattr(served.request, "user", None), dict(served.required_flags))
+    search = Search(current_visitor.get(), served.user, dict(served.required_flags))
     if page is not None:
         search.page_id, _digests = getattr(page, _STAMP)
         search.version = current().version
@@ -87,8 +93,8 @@ def fetch_page(fetch: Callable[..., Any], middleware: Any, request: HttpRequest)
     if page is None and is_awaited_by_cache(request):
         served.cache_searches[middleware] = search
         vars(served.request)[CACHING_VISITOR] = weakref.ref(served)
-        if search.differences:
-            visitor.forget()  # the view may set a tenant where we would not notice it
+        if search.visitor and search.differences:
+            search.visitor.forget()  # the view may set a tenant where we would not notice it
     return page
 
 
@@ -96,8 +102,7 @@ def store_page(
     store: Callable[..., Any], middleware: Any, request: HttpRequest, response: HttpResponseBase
 ) -> Any:
     """Store the page with a stamp, if it has read a rule. `store` is Django's own method."""
-    visitor = current_visitor.get()
-    served = visitor and visitor.served()
+    served = served_visitor()
     if served is None or not is_awaited_by_cache(request):
         return store(middleware, request, response)
     search = served.cache_searches.get(middleware) or Search()
