@@ -38,7 +38,7 @@ from .exceptions import ConfigurationError, RaftConfigError
 from .live import wait_until_applied
 from .live.cache import latest
 from .live.pins import Pin, pin, written
-from .live.visitors import VISITOR_COOKIE, RequestVisitor, current_visitor
+from .live.visitors import VISITOR_COOKIE, RequestVisitor, current_visitor, last_stream
 
 logger = logging.getLogger("raft_config")
 
@@ -143,8 +143,8 @@ def _end_visit(visitor: RequestVisitor, request: HttpRequest, response: HttpResp
         if visitor.reports_failure:
             visit.fail()
         visit.answer(request, response)
-    if visitor.streams and response.streaming:
-        visitor.streams.warn_if_connection_is_kept()
+    if response.streaming:
+        _begin_stream(visitor, response)
     # A shortcut: SessionMiddleware has usually set exactly this header already.
     if visitor.was_identified and response.get("Vary") != "Cookie":
         patch_vary_headers(response, ["Cookie"])
@@ -153,6 +153,14 @@ def _end_visit(visitor: RequestVisitor, request: HttpRequest, response: HttpResp
     if visitor.new_id:
         options = cookie_options(is_secure=request.is_secure())
         response.set_cookie(VISITOR_COOKIE, visitor.new_id, max_age=VISITOR_SECONDS, **options)
+
+
+def _begin_stream(visitor: RequestVisitor, response: HttpResponseBase) -> None:
+    from .live.streamed_reads import StreamedResponse  # noqa: PLC0415 - many sites never stream
+
+    last_stream.set(StreamedResponse(visitor.view_name, response))
+    if visitor.streams:
+        visitor.streams.warn_if_connection_is_kept()
 
 
 def _abort_visit(visitor: RequestVisitor, request: HttpRequest, error: BaseException) -> None:
