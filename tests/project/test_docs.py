@@ -77,7 +77,7 @@ RUN_BY_THEIR_OWN_TEST = {
     "docs/reference/openfeature.md": ("app/cli/test_pages.py", 2),
     "docs/cluster/operations.md": ("app/cluster/test_page.py", 7),
     "docs/start/quickstart.md": ("system/installed/test_quickstart.py", 5),
-    "docs/settings/recipes.md": ("system/integration/test_recipes.py", 21),
+    "docs/settings/recipes.md": ("system/integration/test_recipes.py", 22),
     "docs/flags/front-ends.md": ("system/integration/test_recipes.py", 2),
     "docs/deploy/staging.md": ("system/integration/test_recipes.py", 2),
     "docs/deploy/removing.md": ("app/cli/test_moving.py", 6),

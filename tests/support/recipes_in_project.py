@@ -1,9 +1,11 @@
 """The tests of a project that follows docs/settings/recipes.md. `test_recipes` runs them there."""
 
 import base64
+import json
 import socketserver
 import threading
 from importlib.util import find_spec
+from pathlib import Path
 from unittest import skipUnless
 
 import site_settings
@@ -18,11 +20,12 @@ from django.test import TestCase, TransactionTestCase, override_settings
 from django.urls import include, path
 from rest_framework.decorators import api_view
 from rest_framework.response import Response
-from shop.models import Customer, OrderForm, Product
+from shop import orgs
+from shop.models import OrderForm, Org, Product
 from shop.offers import offers
 from shop.views import Receipt, checkout
 
-from raft_config import Conditional, config, rollouts
+from raft_config import Conditional, config, history, rollouts
 from raft_config.mail import EmailBackend
 from tests.support.html_forms import read_form
 
@@ -43,16 +46,17 @@ class Plain(Receipt):
         return HttpResponse()
 
 
-def of_customer(request, pk):
-    request.customer = Customer.objects.get(pk=pk)
-    return checkout(request)
+def of_org(request, pk, view):
+    request.org = Org.objects.get(pk=pk)
+    return view(request)
 
 
 urlpatterns = [
     path("checkout/", checkout),
     path("offers/", offers),
     path("class/", Plain.as_view()),
-    path("of/<int:pk>/", of_customer),
+    path("of/<int:pk>/", of_org, {"view": checkout}),
+    path("seats/<int:pk>/", of_org, {"view": lambda _request: HttpResponse(config.MAX_SEATS)}),
     *(path(f"{engine}/", page, {"engine": engine}) for engine in TEMPLATES),
     path("", api_view()(lambda _request: Response("Welcome"))),
     path("admin/", admin.site.urls),
@@ -159,29 +163,51 @@ class Flags(TestCase):
         assert self.client.get("/django/").text == script % "true"
 
 
-def assert_flag_follows_the_column(client):
-    customer = Customer.objects.create()
-    for is_beta in (False, True, False):
+def set_rules_for_orgs():
+    for command in json.loads(Path("org_rules.json").read_text()):
+        call_command(*command)
+
+
+def assert_flag_follows_the_plan(client):
+    org = Org.objects.create()
+    for plan, status in (("free", 302), ("pro", 200), ("free", 302)):
         with transaction.atomic():
-            customer.is_beta = is_beta
-            customer.save()
-        assert client.get(f"/of/{customer.pk}/").status_code == (200 if is_beta else 302)
-        assert config.context(beta=customer.is_beta).NEW_CHECKOUT is is_beta
+            org.plan = plan
+            org.save()
+        assert client.get(f"/of/{org.pk}/").status_code == status
 
 
-class Tenants(TestCase):
-    def test_tenant_joins_and_leaves_and_a_task_agrees(self):
-        config.NEW_CHECKOUT = Conditional(False, when={"beta": True})
-        assert_flag_follows_the_column(self.client)
+class Organisations(TestCase):
+    def setUp(self):
+        set_rules_for_orgs()
+
+    def test_one_organisation_gets_a_higher_limit_in_a_view_and_in_a_task(self):
+        large, small = Org.objects.create(), Org.objects.create()
+        orgs.allow_more_seats(large, "eve")
+        for org, seats in ((large, 50), (small, 5)):
+            assert self.client.get(f"/seats/{org.pk}/").text == str(seats)
+            assert orgs.max_seats_in_task(org) == seats
+        assert history.changes()[0].user == "eve"
+
+    def test_sync_changes_the_list_only_if_it_differs(self):
+        before = len(history.changes())
+        for ids in ([9, 7], {7, 9}, [7, 9]):
+            orgs.sync_list("LARGE_ORGS", ids)
+        assert (config.LARGE_ORGS, len(history.changes())) == ([7, 9], before + 1)
+        config.set("LARGE_ORGS", [7, 9])
+        assert len(history.changes()) == before + 2
+        orgs.sync_list("LARGE_ORGS", [])
+        assert config.LARGE_ORGS == []
 
 
-class TenantsDuringRollout(TransactionTestCase):
+class OrganisationsDuringRollout(TransactionTestCase):
     serialized_rollback = True  # Django needs it on all such classes, or on none
 
-    def test_tenant_joins_and_leaves_and_the_roll_out_goes_on(self):
-        call_command("raft_config", "set", "NEW_CHECKOUT", "off", "--when", "beta", "on")
+    def test_flag_follows_the_plan_and_the_roll_out_goes_on(self):
+        set_rules_for_orgs()
+        assert_flag_follows_the_plan(self.client)
         rollouts.start("NEW_CHECKOUT", value=True, steps=[("authenticated and 50 %", "1h")])
-        assert_flag_follows_the_column(self.client)
+        assert_flag_follows_the_plan(self.client)
         assert len(rollouts.under_way()) == 1
 
 

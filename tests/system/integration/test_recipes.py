@@ -25,7 +25,7 @@ PAGES = (
 )
 PAGE = "".join((ROOT / "docs" / page).read_text() for page in PAGES)
 FILES = re.findall(r"^```python\n# (\S+\.py)(.*?)\n(.*?)^```", PAGE, re.MULTILINE | re.DOTALL)
-DEBUG, EXPORT, TRY_IMPORT, IMPORT = map(
+DEBUG, FOR_PLAN, FOR_LIST, EXPORT, TRY_IMPORT, IMPORT = map(
     shlex.split, re.findall(r"^(?:\$ )?manage.py (.*)", PAGE, re.MULTILINE)
 )
 COPY_OPTIONS = "options/management/commands/copy_options.py"
@@ -38,9 +38,9 @@ DEFAULT_AUTO_FIELD = "django.db.models.BigAutoField"
 ROOT_URLCONF = "recipes_in_project" if "test" in __import__("sys").argv else "tests.support.no_urls"
 """
 KEY = 'RAFT_CONFIG["ENCRYPTION_KEYS"] = ["for the tests only, and long enough for that"]\n'
-CUSTOMER = """
-class Customer(models.Model):
-    is_beta = models.BooleanField(default=False)
+ORG = """
+class Org(models.Model):
+    plan = models.CharField(max_length=20, default="free")
 """
 WAGTAIL = """
 INSTALLED_APPS += ["django.contrib.staticfiles", "taggit", "wagtail"]
@@ -59,7 +59,7 @@ def migrated(tmp_path_factory):
         if name == COPY_OPTIONS:
             continue  # it has a test of its own
         if name != "settings.py":
-            project.write(name, code + CUSTOMER if name == "shop/models.py" else code)
+            project.write(name, code + ORG if name == "shop/models.py" else code)
         elif other_django not in remark:
             lines += code
     project.configure(lines + KEY + (WAGTAIL if HAS_WAGTAIL else ""))
@@ -84,8 +84,9 @@ def copy(migrated, tmp_path):
 def test_recipes_for_mail_pages_flags_models_and_menus(copy):
     site = copy()
     shutil.copy(Path(__file__).parents[2] / "support/recipes_in_project.py", site.folder)
+    site.write("org_rules.json", json.dumps([FOR_PLAN, FOR_LIST]))
     said = site.run("django", "test", "recipes_in_project")
-    assert "Ran 14 tests" in said
+    assert "Ran 15 tests" in said
     assert ("skipped=3" in said) is not HAS_WAGTAIL
 
 
@@ -122,6 +123,16 @@ def test_settings_of_staging_reach_production_and_the_others_stay(copy):
     found = json.loads(production.run("django", "shell", "-v0", "-c", program))
     wanted = {"WARRANTY_MONTHS": 36, "SIZES": ["XL"], "MAINTENANCE": False, "API_RATE": 5}
     assert {name: found[name] for name in wanted} == wanted
+
+
+def test_review_app_gets_the_rules_and_lists_of_organisations(copy):
+    production, review = copy("production"), copy("review")
+    production.run("django", *FOR_LIST)
+    production.run("django", "raft_config", "add", "LARGE_ORGS", "7")
+    production.run("django", "raft_config", "export", "--output", "../settings.json")
+    review.run("django", "raft_config", "import", "../settings.json", "--prune")
+    said = review.run("django", "raft_config", "explain", "MAX_SEATS", "--with", "org=7")
+    assert said.startswith("MAX_SEATS = 50 ")
 
 
 CELERY_APP = """
