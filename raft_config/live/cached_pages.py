@@ -26,8 +26,9 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any, Final
 
-from django.db import Error as DatabaseFailure
+from django.core.exceptions import ObjectDoesNotExist
 from django.http import HttpRequest, HttpResponseBase
+from django.middleware.cache import UpdateCacheMiddleware
 from django.utils.cache import has_vary_header
 
 from ..compat import MiddlewareWithCache, is_awaited_by_cache, is_user_of
@@ -52,6 +53,36 @@ logger = logging.getLogger("raft_config")
 MAX_COPIES: Final = 64
 """Of one page, including the first. Any further copy is rendered for each request."""
 
+MAX_VALUES_IN_FRONT: Final = 4
+"""A setting that is read only in front of the cache gets no copies if it has more values.
+
+A middleware reads it for every page, and a page seldom shows it. A rate limit for each customer
+would otherwise multiply all pages of the site.
+"""
+
+_NOT_SET_YET: Final = (AttributeError, LookupError, ObjectDoesNotExist)
+"""What CONTEXT raises if it needs something that the view sets. Any other error is an outage."""
+
+_FOUND_BY_VIEW: Final = (
+    "The cached page of %(view)s reads %(name)s for a user, a tenant or a language that only the "
+    "view finds, so the cache may give one visitor's value to another. That is harmless if the "
+    "URL, a header in Vary or the key_prefix decides the value. Otherwise, find them before "
+    "cache_page runs, and read config.%(name)s; in DRF, put cache_page on the handler."
+)
+_READ_IN_FRONT: Final = (
+    "%(name)s is read before the cache_page of %(view)s runs, and has too many values to keep a "
+    "copy of each page for each. That is harmless unless the page depends on it. If it does, read "
+    "config.%(name)s in the view too."
+)
+_FAILED_CHECK: Final = (
+    "The rules of %(name)s cannot be evaluated before %(view)s runs, so its cache cannot check "
+    "which copy of the page the visitor should get."
+)
+_TOO_MANY_COPIES: Final = (
+    "A cached page of %(view)s has %(limit)d copies, for the values of %(name)s. For visitors "
+    "with any other values, it is rendered each time."
+)
+
 _STAMP: Final = "_raft_config_stamp"
 """The page's attribute. It holds only built-in types, so that any release can unpickle the page."""
 
@@ -68,12 +99,16 @@ class Search:
     visitor: Visitor | None = None
     user: Any = None
     required_flags: dict[str, bool] = field(default_factory=dict)
+    earlier_reads: dict[tuple[str, bool], object] = field(default_factory=dict)
+    """The reads in front of the cache, as by a middleware."""
     page_id: str = ""
     differences: dict[Read, str] = field(default_factory=dict)
     """The visitor's digests that led away from the first page, in order."""
     version: int = 0
     """The version of the settings from which those digests were made."""
     had_outage: bool = False
+    is_misled: bool = False
+    """Whether an error gave the view another value than the one in the copy's key."""
 
 
 def fetch_page(fetch: Callable[..., Any], middleware: Any, request: HttpRequest) -> Any:
@@ -81,20 +116,24 @@ def fetch_page(fetch: Callable[..., Any], middleware: Any, request: HttpRequest)
     page = fetch(middleware, request)
     if page is not None and not hasattr(page, _STAMP):
         return page
+    if not isinstance(middleware, UpdateCacheMiddleware):
+        return None  # the site-wide cache leaves a page with a stamp to the view's `cache_page`
     served = served_visitor()
     if served is None:
         return page
-    search = Search(current_visitor.get(), served.user, dict(served.required_flags))
+    visitor = current_visitor.get() or served
+    search = Search(visitor, served.user, dict(served.required_flags))
+    earlier_keys = list(served.reads)
     if page is not None:
         search.page_id, _digests = getattr(page, _STAMP)
         search.version = current().version
         while _add_difference(search, page, served):
             page = fetch(MiddlewareWithCache(middleware, _Copy(middleware.cache, search)), request)
     if page is None and is_awaited_by_cache(request):
-        served.cache_searches[middleware] = search
+        search.earlier_reads = {key: served.reads[key] for key in earlier_keys}
+        served.cache_searches[id(middleware)] = search
         vars(served.request)[CACHING_VISITOR] = weakref.ref(served)
-        if search.visitor and search.differences:
-            search.visitor.forget()  # the view may set a tenant where we would not notice it
+        visitor.forget()  # so that the view's own reads are evaluated and recorded again
     return page
 
 
@@ -105,7 +144,7 @@ def store_page(
     served = served_visitor()
     if served is None or not is_awaited_by_cache(request):
         return store(middleware, request, response)
-    search = served.cache_searches.get(middleware) or Search()
+    search = served.cache_searches.get(id(middleware)) or Search()
     digests, unchecked = _digests_of_reads(served, search)
     if not (digests or unchecked or search.differences):
         return store(middleware, request, response)
@@ -115,10 +154,10 @@ def store_page(
     copy = _Copy(middleware.cache, search)
     response = store(MiddlewareWithCache(middleware, copy), request, response)
     if copy.is_refused:
-        _log_too_many_copies(served)
+        _warn_once(_TOO_MANY_COPIES, served, ", ".join(sorted({name for name, _ in digests})))
     if copy.is_stored and not _has_credentials_in_key(request, response):
-        for name in unchecked:
-            _log_unchecked(name, served)
+        for name, message in unchecked.items():
+            _warn_once(message, served, name)
     return response
 
 
@@ -128,45 +167,59 @@ def _add_difference(search: Search, page: Any, served: RequestVisitor) -> bool:
     for read, digest in digests.items():
         if read in search.differences:  # it is in the key of this copy
             continue
-        own_digest = _read_again(read, search, served)
+        own_digest, has_failed = _read_again(read, search, served)
+        if has_failed and _has_credentials_in_key(served.request, page):
+            continue  # it is this visitor's own page, which they need most during an outage
         if own_digest != digest:
             search.differences[read] = own_digest
             return True
     return False
 
 
-def _read_again(read: Read, search: Search, served: RequestVisitor) -> str:
-    """Return the digest of the value that this visitor has before the view runs."""
+def _read_again(read: Read, search: Search, served: RequestVisitor) -> tuple[str, bool]:
+    """Return the digest of the visitor's value before the view runs, and whether that failed."""
     name, is_for_user = read
     visitor = Visitor(user=search.user) if is_for_user else search.visitor or served
     # CONTEXT may need something that only the view sets. That must not log an error at each hit.
     with visitor.collecting_errors() as errors, visiting(visitor):
         value = Reader().get(name)
     for error in errors:
-        search.had_outage |= isinstance(error, DatabaseFailure | OSError)
-        _log_failed_check(name, served, error)
-    return _digest_of_value(name, value)
+        search.had_outage |= not isinstance(error, _NOT_SET_YET)
+        _warn_once(_FAILED_CHECK, served, name, error)
+    return _digest_of_value(name, value), bool(errors)
 
 
-def _digests_of_reads(served: RequestVisitor, search: Search) -> tuple[dict[Read, str], list[str]]:
-    """Return the digests that a hit can check, and the names of the settings that it cannot."""
+def _digests_of_reads(
+    served: RequestVisitor, search: Search
+) -> tuple[dict[Read, str], dict[str, str]]:
+    """Return the digests that a hit can check, and a warning for each setting that it cannot."""
     digests: dict[Read, str] = {}
-    unchecked: list[str] = []
-    for (name, _is_served), (reader, conditional, value) in served.reads.copy().items():
+    unchecked: dict[str, str] = {}
+    for key, record in served.reads.copy().items():
+        name, _is_served = key
+        reader, conditional, value = record
         if name in search.required_flags and search.required_flags[name] is value:
             continue  # `flag_required` refuses any other value, also for a cached page
         is_for_user = reader.is_only_a_user and is_user_of(served.request, reader.user)
         if not (is_for_user or _is_visitor_of_cache(reader, conditional, served, search)):
             if value != conditional.value:
-                unchecked.append(name)
+                unchecked[name] = _FOUND_BY_VIEW
         elif _needs_user_of_view(conditional, served, search):
-            unchecked.append(name)
+            unchecked[name] = _FOUND_BY_VIEW
+        elif record is search.earlier_reads.get(key) and _has_many_values(conditional):
+            unchecked[name] = _READ_IN_FRONT
         else:
             read = (name, is_for_user)
             digests[read] = _digest_of_value(name, value)
             if digests[read] != search.differences.get(read, digests[read]):
-                unchecked.append(name)  # the view has found a tenant
+                unchecked[name] = _FOUND_BY_VIEW
+                search.is_misled |= search.had_outage or reader.has_failed
     return digests, unchecked
+
+
+def _has_many_values(conditional: Conditional) -> bool:
+    values = [conditional.value, *(value for _condition, value in conditional.cases)]
+    return len(set(map(repr, values))) > MAX_VALUES_IN_FRONT
 
 
 def _is_visitor_of_cache(
@@ -215,7 +268,7 @@ class _Copy:
         search = self._search
         if not search.differences:
             return True
-        if search.had_outage or search.version != current().version:
+        if search.is_misled or search.version != current().version:
             return False  # the view may have read other values than those in the key
         # A list rather than a counter: many requests may render the same copy at once.
         key = f"raft_config.copies.{search.page_id}"
@@ -240,7 +293,7 @@ def _digest(value: object) -> str:
     return hashlib.sha256(repr(value).encode()).hexdigest()[:32]
 
 
-def _has_credentials_in_key(request: HttpRequest, response: Any) -> bool:
+def _has_credentials_in_key(request: Any, response: Any) -> bool:
     """Whether Django's own key keeps this visitor's page from other users."""
     return any(
         header in request.headers and has_vary_header(response, header)
@@ -248,33 +301,9 @@ def _has_credentials_in_key(request: HttpRequest, response: Any) -> bool:
     )
 
 
-def _log_unchecked(name: str, served: RequestVisitor) -> None:
-    if wants_hints() and _logged.begins(f"{served.view_name} reads {name}"):
-        logger.warning(
-            "The cached page of %(view)s reads %(name)s for a user or a tenant that only the view "
-            "finds, so the cache may give one visitor's value to another. That is harmless if the "
-            "URL or a header in Vary decides. Otherwise, find the user or the tenant before "
-            "cache_page runs, and read config.%(name)s; in DRF, put cache_page on the handler.",
-            {"view": served.view_name, "name": name},
-        )
-
-
-def _log_failed_check(name: str, served: RequestVisitor, error: Exception) -> None:
-    if wants_hints() and _logged.begins(f"{served.view_name} fails on {name}", type(error)):
-        logger.warning(
-            "The rules of %s cannot be evaluated before %s runs, so its cache looks for the page "
-            "with the base value.",
-            name,
-            served.view_name,
-            exc_info=error,
-        )
-
-
-def _log_too_many_copies(served: RequestVisitor) -> None:
-    if wants_hints() and _logged.begins(f"{served.view_name} is full"):
-        logger.warning(
-            "A cached page of %s has %d copies, one for each combination of values that its rules "
-            "give. For visitors with any other values, it is rendered each time.",
-            served.view_name,
-            MAX_COPIES,
-        )
+def _warn_once(
+    message: str, served: RequestVisitor, name: str, error: Exception | None = None
+) -> None:
+    facts = {"view": served.view_name, "name": name, "limit": MAX_COPIES}
+    if wants_hints() and _logged.begins(message % facts, type(error)):
+        logger.warning(message, facts, exc_info=error)

@@ -5,6 +5,7 @@ import pickle
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
+from unittest import mock
 
 import pytest
 from asgiref.sync import async_to_sync
@@ -293,8 +294,16 @@ def test_cache_of_the_whole_site_around_cache_page_keeps_the_copies_apart(settin
     assert len(renders) <= 3
 
 
+def test_cache_of_the_site_in_front_of_the_login_leaves_the_page_to_cache_page(settings, for_staff):
+    update, login, fetch = SITE_CACHE
+    settings.MIDDLEWARE = [update, fetch, login]
+    serve(cached(page))
+    assert texts("ada", "", "ada", "") == ["True", "False", "True", "False"]
+
+
 def test_subclass_of_the_middleware_with_a_computed_prefix_gets_copies_too(for_staff):
     class ByHost(CacheMiddleware):
+        __hash__ = None
         key_prefix = property(lambda _self: "host", lambda _self, _prefix: None)
 
     serve(decorator_from_middleware(ByHost)(page))
@@ -396,10 +405,17 @@ def test_hit_on_a_page_without_rules_makes_no_query(django_assert_num_queries):
         assert "Vary" not in client.get("/page/")
 
 
-def test_private_page_is_not_stored(for_staff):
-    serve(cached(cache_control(private=True)(page)))
-    assert texts("ada", "") == ["True", "False"]
+def test_private_page_is_not_stored_and_gets_no_warning(for_staff, caplog):
+    serve(cached(cache_control(private=True)(api())))
+    assert [visit(Key="ada").text, visit().text] == ["true", "false"]
     assert not stored()
+    assert not caplog.records
+
+
+def test_private_above_cache_page_comes_too_late():
+    serve(cache_control(private=True)(cached(page)))
+    texts("", "")
+    assert len(renders) == 1
 
 
 # -- the bound
@@ -416,9 +432,33 @@ def test_past_the_bound_a_page_is_rendered_but_not_stored(each_cache, caplog):
             assert [response.text for response in responses] == customers
     assert renders == [65, 66]
     assert {response["Cache-Control"] for response in responses} == {"max-age=600"}
-    assert [record.getMessage()[:35] for record in caplog.records] == [
-        "A cached page of page has 64 copies"
-    ]
+    (message,) = caplog.messages
+    assert message.startswith("A cached page of page has 64 copies, for the values of LIMIT.")
+
+
+def test_copy_that_is_rendered_again_keeps_its_place(monkeypatch, for_staff):
+    monkeypatch.setattr(cached_pages, "MAX_COPIES", 2)
+    serve(cached(page))
+    texts("", "ada")
+    cache.delete_many([key[3:] for key in stored() if "raft_config.page" in key])
+    texts("ada", "ada")
+    assert renders == [False, True, True]
+
+
+@pytest.mark.parametrize(
+    ("view", "count", "warnings"), [(lambda _request: answer("same"), 1, 1), (limit, 5, 0)]
+)
+def test_many_values_in_front_of_the_cache_count_only_if_the_view_reads_them_too(
+    view, count, warnings, caplog
+):
+    inner = cached(view)
+    serve(lambda request: inner(request) if config.LIMIT else None)
+    rules = {f"user is user{number}": number for number in range(1, 6)}
+    users = {f"user{number}": User(username=f"user{number}") for number in range(1, 6)}
+    with override_config(LIMIT=Conditional(0, rules)), mock.patch.dict(USERS, users):
+        texts(*users, *users)
+    assert len(renders) == count
+    assert caplog.text.count("LIMIT is read before the cache_page of page") == warnings
 
 
 def test_response_that_is_not_stored_takes_no_place(monkeypatch):
@@ -475,6 +515,41 @@ def test_cache_in_front_of_drf_that_varies_by_token_is_left_alone(caplog):
     assert [response.text for response in responses] == ["true", "false"] * 2
     assert len(renders) == 2
     assert not any(response.cookies for response in responses)
+    assert not caplog.records
+
+
+@pytest.mark.parametrize(
+    ("rule", "headers"), [("country is CH", {"Key": "bob", "Country": "CH"}), ("not staff", {})]
+)
+def test_cache_in_front_of_drf_checks_what_needs_no_token(rule, headers, caplog):
+    serve(cached(api()))
+    with override_config(NEW=Conditional(False, {rule: True})):
+        assert visit(**headers).text == "true"
+    assert visit(**headers).text == "false"
+    assert not caplog.records
+
+
+@pytest.mark.parametrize(
+    "read",
+    [
+        lambda request: config.context(request, user="ada").NEW,
+        lambda request: config.context(request, user=USERS["ada"]).NEW,
+        partial(by_open_feature, targeting_key="ada"),
+    ],
+)
+def test_share_of_somebody_whom_the_view_names_is_not_checked(read, caplog):
+    serve(cached(lambda request: answer(read(request))))
+    with override_config(NEW=Conditional(False, {"99.99 %": True})):
+        visit()
+        assert not visit().cookies
+    assert UNCHECKED in caplog.text
+
+
+def test_setting_that_only_context_reads_gets_no_warning(for_staff, update_raft_config, caplog):
+    update_raft_config(CONTEXT=lambda _request: {"is_new": lambda: config.NEW})
+    serve(cached(limit))
+    with override_config(LIMIT=Conditional(0, {"is_new": 9})):
+        assert texts("ada", "", "eve") == ["9", "0", "9"]
     assert not caplog.records
 
 
@@ -564,12 +639,12 @@ def test_context_that_needs_the_view_is_logged_once_and_not_at_each_hit(update_r
 
 @pytest.fixture
 def outages(update_raft_config):
-    """Each item makes one lookup of the visitor's plan fail."""
+    """For each of the next lookups of the visitor's plan, its error or None."""
     errors = []
 
     def plan_of(user):
-        if errors:
-            raise errors.pop()
+        if errors and (error := errors.pop(0)):
+            raise error
         return {"plan": "pro" if user.is_staff else "free"}
 
     update_raft_config(USER_CONTEXT=plan_of)
@@ -585,11 +660,43 @@ def test_while_the_database_is_down_a_hit_gets_the_page_with_the_base_value(outa
     assert len(renders) == 2
 
 
-def test_page_is_not_stored_under_a_value_that_came_from_an_outage(outages):
+def test_while_the_database_is_down_a_page_that_varies_by_cookie_is_served(outages):
+    serve(cached(vary_on_cookie(page)))
+    visit("ada", Cookie="session=ada")
+    outages.append(OperationalError())
+    assert visit("ada", Cookie="session=ada").text == "True"
+    assert len(renders) == 1
+
+
+def test_later_read_tries_again_if_the_check_of_a_hit_has_failed(outages):
+    inner = cached(page)
+    serve(lambda request: HttpResponse(f"{inner(request).text} {config.NEW}"))
+    visit()
+    outages.append(OperationalError())
+    assert texts("ada") == ["False True"]
+
+
+@pytest.mark.parametrize("error", [OperationalError(), Exception("of another database's client")])
+def test_page_is_not_stored_under_a_value_that_came_from_an_outage(outages, error):
     serve(cached(page))
     visit("ada")
-    outages.append(OperationalError())
+    outages.append(error)
     assert texts("ada", "") == ["True", "False"]
+
+
+def test_page_whose_read_has_failed_is_not_stored_under_the_real_value(outages):
+    serve(cached(page))
+    visit()
+    outages += [None, OperationalError()]
+    assert texts("ada", "eve") == ["False", "True"]
+
+
+def test_context_that_needs_the_view_keeps_its_cache(update_raft_config):
+    update_raft_config(CONTEXT=lambda request: {"shop": request.shop})
+    serve(cached(shop_on_request))
+    with override_config(NEW=Conditional(False, {"shop is acme": True})):
+        assert texts("", "", "", "") == ["(True, False)"] * 4
+    assert len(renders) == 2
 
 
 def test_unknown_cache_middleware_is_left_alone_with_a_warning(monkeypatch, caplog):
