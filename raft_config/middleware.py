@@ -130,9 +130,9 @@ def _notice_cached_pages() -> None:
     """Let `cache_page` respect rules. That code is loaded only if the site caches a page."""
     if not wrap_cache_middleware(hook("fetch_page"), hook("store_page")):
         logger.warning(
-            "The cache middleware of this Django release is unknown to raft_config, so cache_page "
-            "may give one visitor's value of a setting with rules to another. Upgrade raft_config, "
-            "or put @cache_control(private=True) below cache_page on such views."
+            "Django's cache middleware is not as raft_config expects: a newer Django or another "
+            "package has changed it. So cache_page may give one visitor's value of a setting with "
+            "rules to another. Put @cache_control(private=True) below cache_page on such views."
         )
 
 

@@ -4,6 +4,7 @@ import os
 import pickle
 import threading
 from concurrent.futures import ThreadPoolExecutor
+from enum import Enum
 from functools import partial
 from unittest import mock
 
@@ -275,6 +276,20 @@ def test_each_combination_of_values_has_one_copy(for_staff):
         for user, country in visitors:
             assert visit(user, Country=country).text == str((user == "ada", country == "CH"))
     assert len(renders) == 4
+
+
+def test_values_with_the_same_repr_have_a_copy_each(update_raft_config):
+    class Plan(Enum):
+        FREE = "free"
+        PRO = "pro"
+
+        def __repr__(self):
+            return "a plan"
+
+    update_raft_config(SETTINGS={"PLAN": Setting(Plan.FREE)})
+    serve(cached(lambda _request: answer(config.PLAN.value)))
+    with override_config(PLAN=Conditional(Plan.FREE, {"staff": Plan.PRO})):
+        assert texts("ada", "") == ["pro", "free"]
 
 
 def test_rule_on_a_header_counts_also_where_the_page_varies_by_cookie():
@@ -704,4 +719,4 @@ def test_unknown_cache_middleware_is_left_alone_with_a_warning(monkeypatch, capl
     fetch = CacheMiddleware.process_request
     middleware._notice_cached_pages.__wrapped__()
     assert CacheMiddleware.process_request is fetch
-    assert "The cache middleware of this Django release is unknown" in caplog.text
+    assert "cache middleware is not as raft_config expects" in caplog.text
