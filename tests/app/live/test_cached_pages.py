@@ -470,7 +470,8 @@ def test_many_values_in_front_of_the_cache_count_only_if_the_view_reads_them_too
     serve(lambda request: inner(request) if config.LIMIT else None)
     rules = {f"user is user{number}": number for number in range(1, 6)}
     users = {f"user{number}": User(username=f"user{number}") for number in range(1, 6)}
-    with override_config(LIMIT=Conditional(0, rules)), mock.patch.dict(USERS, users):
+    config.LIMIT = Conditional(0, rules)
+    with mock.patch.dict(USERS, users):
         texts(*users, *users)
     assert len(renders) == count
     assert caplog.text.count("LIMIT is read before the cache_page of page") == warnings
@@ -663,8 +664,8 @@ def outages(update_raft_config):
         return {"plan": "pro" if user.is_staff else "free"}
 
     update_raft_config(USER_CONTEXT=plan_of)
-    with override_config(NEW=Conditional(False, {"plan is pro": True})):
-        yield errors
+    config.NEW = Conditional(False, {"plan is pro": True})
+    return errors
 
 
 def test_while_the_database_is_down_a_hit_gets_the_page_with_the_base_value(outages):
