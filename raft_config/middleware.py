@@ -11,9 +11,11 @@ from __future__ import annotations
 
 import asyncio
 import inspect
+import logging
 from collections.abc import Callable
 from contextlib import suppress
 from contextvars import ContextVar
+from functools import cache
 from importlib import import_module
 from typing import Any, Final, TypeVar, cast
 from urllib.parse import urlsplit
@@ -27,14 +29,18 @@ from django.urls import resolve
 from django.utils.cache import patch_cache_control, patch_vary_headers
 from django.utils.decorators import sync_and_async_middleware
 
+from ._hooks import hook
 from .background.timed_work import timed_work
+from .compat import wrap_cache_middleware
 from .conf import get_config
 from .conf.loader import cookie_options
 from .exceptions import ConfigurationError, RaftConfigError
 from .live import wait_until_applied
 from .live.cache import latest
 from .live.pins import Pin, pin, written
-from .live.visitors import VISITOR_COOKIE, RequestVisitor, current_visitor
+from .live.visitors import VISITOR_COOKIE, RequestVisitor, current_visitor, last_stream
+
+logger = logging.getLogger("raft_config")
 
 INDEX_HEADER: Final = "X-Raft-Config-Index"
 INDEX_COOKIE: Final = "raft_config_index"
@@ -111,11 +117,23 @@ def _per_request(
 def _prepare() -> None:
     """Called when a web server loads the middleware."""
     timed_work.start()  # scheduled changes must not wait for the first visitor
+    _notice_cached_pages()
     with suppress(ConfigurationError):  # the checks report it
         if get_config().context:
             from .live.api_requests import notice_api_requests  # noqa: PLC0415 - only then
 
             notice_api_requests()
+
+
+@cache
+def _notice_cached_pages() -> None:
+    """Let `cache_page` respect rules. That code is loaded only if the site caches a page."""
+    if not wrap_cache_middleware(hook("fetch_page"), hook("store_page")):
+        logger.warning(
+            "Django's cache middleware is not as raft_config expects: a newer Django or another "
+            "package has changed it. So cache_page may give one visitor's value of a setting with "
+            "rules to another. Put @cache_control(private=True) below cache_page on such views."
+        )
 
 
 def _end_visit(visitor: RequestVisitor, request: HttpRequest, response: HttpResponseBase) -> None:
@@ -125,8 +143,8 @@ def _end_visit(visitor: RequestVisitor, request: HttpRequest, response: HttpResp
         if visitor.reports_failure:
             visit.fail()
         visit.answer(request, response)
-    if visitor.streams and response.streaming:
-        visitor.streams.warn_if_connection_is_kept()
+    if response.streaming:
+        _begin_stream(visitor, response)
     # A shortcut: SessionMiddleware has usually set exactly this header already.
     if visitor.was_identified and response.get("Vary") != "Cookie":
         patch_vary_headers(response, ["Cookie"])
@@ -135,6 +153,14 @@ def _end_visit(visitor: RequestVisitor, request: HttpRequest, response: HttpResp
     if visitor.new_id:
         options = cookie_options(is_secure=request.is_secure())
         response.set_cookie(VISITOR_COOKIE, visitor.new_id, max_age=VISITOR_SECONDS, **options)
+
+
+def _begin_stream(visitor: RequestVisitor, response: HttpResponseBase) -> None:
+    from .live.streamed_reads import StreamedResponse  # noqa: PLC0415 - many sites never stream
+
+    last_stream.set(StreamedResponse(visitor.view_name, response))
+    if visitor.streams:
+        visitor.streams.warn_if_connection_is_kept()
 
 
 def _abort_visit(visitor: RequestVisitor, request: HttpRequest, error: BaseException) -> None:

@@ -1,0 +1,309 @@
+"""Lets `cache_page` give a page only to visitors who have the values that it was made with.
+
+Django's cache key knows nothing of rules. So a page that has read settings with rules is stored
+with a stamp: a digest of each value. A hit reads those settings again, in the same order. The first
+value that differs leads to another copy of the page, whose stamp is checked in the same way.
+
+    Django's key   NEW=off, THEME=red    -- NEW is on -->       NEW=on, THEME=blue
+                                         -- THEME is blue -->   NEW=off, THEME=blue
+
+The order matters: a read counts the visitor for a roll-out, so a hit must not read a setting that
+this visitor's page would never have reached.
+
+The first page has Django's own key and a random id, which is part of the key of each copy. So when
+it is purged or expires, none of its copies can be found any more.
+
+`compat.wrap_cache_middleware` calls `fetch_page` and `store_page`.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import logging
+import secrets
+import weakref
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from typing import Any, Final
+
+from django.core.exceptions import ObjectDoesNotExist
+from django.http import HttpRequest, HttpResponseBase
+from django.middleware.cache import UpdateCacheMiddleware
+from django.utils.cache import has_vary_header
+
+from ..compat import MiddlewareWithCache, is_awaited_by_cache, is_user_of
+from ..conf.isolation import wants_hints
+from ..conf.problem_log import OngoingProblems
+from ..schema import Conditional, SchemaError, declared
+from ..schema.conditions.conditional import SHARE
+from .attributes import USER_ATTRIBUTES, is_logged_in
+from .pins import current
+from .reader import Reader
+from .visitors import (
+    CACHING_VISITOR,
+    RequestVisitor,
+    Visitor,
+    current_visitor,
+    served_visitor,
+    visiting,
+)
+
+logger = logging.getLogger("raft_config")
+
+MAX_COPIES: Final = 64
+"""Of one page, including the first. Any further copy is rendered for each request."""
+
+MAX_VALUES_IN_FRONT: Final = 4
+"""A setting that is read only in front of the cache gets no copies if it has more values.
+
+A middleware reads it for every page, and a page seldom shows it. A rate limit for each customer
+would otherwise multiply all pages of the site.
+"""
+
+_NOT_SET_YET: Final = (AttributeError, LookupError, ObjectDoesNotExist)
+"""What CONTEXT raises if it needs something that the view sets. Any other error is an outage."""
+
+_FOUND_BY_VIEW: Final = (
+    "The cached page of %(view)s reads %(name)s for a user, a tenant or a language that only the "
+    "view finds, so the cache may give one visitor's value to another. That is harmless if the "
+    "URL, a header in Vary or the key_prefix decides the value. Otherwise, find them before "
+    "cache_page runs, and read config.%(name)s; in DRF, put cache_page on the handler."
+)
+_READ_IN_FRONT: Final = (
+    "%(name)s is read before the cache_page of %(view)s runs, and has too many values to keep a "
+    "copy of each page for each. That is harmless unless the page depends on it. If it does, read "
+    "config.%(name)s in the view too."
+)
+_FAILED_CHECK: Final = (
+    "The rules of %(name)s cannot be evaluated before %(view)s runs, so its cache cannot check "
+    "which copy of the page the visitor should get."
+)
+_TOO_MANY_COPIES: Final = (
+    "A cached page of %(view)s has %(limit)d copies, for the values of %(name)s. For visitors "
+    "with any other values, it is rendered each time."
+)
+
+_STAMP: Final = "_raft_config_stamp"
+"""The page's attribute. It holds only built-in types, so that any release can unpickle the page."""
+
+Read = tuple[str, bool]
+"""A setting's name, and whether the page read it as `config.context(user=request.user).NAME`."""
+
+_logged: Final = OngoingProblems()
+
+
+@dataclass
+class Search:
+    """What one cache knew of the visitor before the view ran, and which copy it looked for."""
+
+    visitor: Visitor | None = None
+    user: Any = None
+    required_flags: dict[str, bool] = field(default_factory=dict)
+    earlier_reads: dict[tuple[str, bool], object] = field(default_factory=dict)
+    """The reads in front of the cache, as by a middleware."""
+    page_id: str = ""
+    differences: dict[Read, str] = field(default_factory=dict)
+    """The visitor's digests that led away from the first page, in order."""
+    version: int = 0
+    """The version of the settings from which those digests were made."""
+    had_outage: bool = False
+    is_misled: bool = False
+    """Whether an error gave the view another value than the one in the copy's key."""
+
+
+def fetch_page(fetch: Callable[..., Any], middleware: Any, request: HttpRequest) -> Any:
+    """Return the cached page that suits the visitor, or None. `fetch` is Django's own method."""
+    page = fetch(middleware, request)
+    if page is not None and not hasattr(page, _STAMP):
+        return page
+    if not isinstance(middleware, UpdateCacheMiddleware):
+        return None  # the site-wide cache leaves a page with a stamp to the view's `cache_page`
+    served = served_visitor()
+    if served is None:
+        return page
+    visitor = current_visitor.get() or served
+    search = Search(visitor, served.user, dict(served.required_flags))
+    earlier_keys = list(served.reads)
+    if page is not None:
+        search.page_id, _digests = getattr(page, _STAMP)
+        search.version = current().version
+        while _add_difference(search, page, served):
+            page = fetch(MiddlewareWithCache(middleware, _Copy(middleware.cache, search)), request)
+    if page is None and is_awaited_by_cache(request):
+        search.earlier_reads = {key: served.reads[key] for key in earlier_keys}
+        served.cache_searches[id(middleware)] = search
+        vars(served.request)[CACHING_VISITOR] = weakref.ref(served)
+        visitor.forget()  # so that the view's own reads are evaluated and recorded again
+    return page
+
+
+def store_page(
+    store: Callable[..., Any], middleware: Any, request: HttpRequest, response: HttpResponseBase
+) -> Any:
+    """Store the page with a stamp, if it has read a rule. `store` is Django's own method."""
+    served = served_visitor()
+    if served is None or not is_awaited_by_cache(request):
+        return store(middleware, request, response)
+    search = served.cache_searches.get(id(middleware)) or Search()
+    digests, unchecked = _digests_of_reads(served, search)
+    if not (digests or unchecked or search.differences):
+        return store(middleware, request, response)
+    search.page_id = search.page_id or secrets.token_hex(8)
+    if digests:
+        setattr(response, _STAMP, (search.page_id, digests))
+    copy = _Copy(middleware.cache, search)
+    response = store(MiddlewareWithCache(middleware, copy), request, response)
+    if copy.is_refused:
+        _warn_once(_TOO_MANY_COPIES, served, ", ".join(sorted({name for name, _ in digests})))
+    if copy.is_stored and not _has_credentials_in_key(request, response):
+        for name, message in unchecked.items():
+            _warn_once(message, served, name)
+    return response
+
+
+def _add_difference(search: Search, page: Any, served: RequestVisitor) -> bool:
+    """Note the first value in which the visitor differs from the page. False if there is none."""
+    _page_id, digests = getattr(page, _STAMP, ("", {}))
+    for read, digest in digests.items():
+        if read in search.differences:  # it is in the key of this copy
+            continue
+        own_digest, has_failed = _read_again(read, search, served)
+        if has_failed and _has_credentials_in_key(served.request, page):
+            continue  # it is this visitor's own page, which they need most during an outage
+        if own_digest != digest:
+            search.differences[read] = own_digest
+            return True
+    return False
+
+
+def _read_again(read: Read, search: Search, served: RequestVisitor) -> tuple[str, bool]:
+    """Return the digest of the visitor's value before the view runs, and whether that failed."""
+    name, is_for_user = read
+    visitor = Visitor(user=search.user) if is_for_user else search.visitor or served
+    # CONTEXT may need something that only the view sets. That must not log an error at each hit.
+    with visitor.collecting_errors() as errors, visiting(visitor):
+        value = Reader().get(name)
+    for error in errors:
+        search.had_outage |= not isinstance(error, _NOT_SET_YET)
+        _warn_once(_FAILED_CHECK, served, name, error)
+    return _digest_of_value(name, value), bool(errors)
+
+
+def _digests_of_reads(
+    served: RequestVisitor, search: Search
+) -> tuple[dict[Read, str], dict[str, str]]:
+    """Return the digests that a hit can check, and a warning for each setting that it cannot."""
+    digests: dict[Read, str] = {}
+    unchecked: dict[str, str] = {}
+    for key, record in served.reads.copy().items():
+        name, _is_served = key
+        reader, conditional, value = record
+        if name in search.required_flags and search.required_flags[name] is value:
+            continue  # `flag_required` refuses any other value, also for a cached page
+        is_for_user = reader.is_only_a_user and is_user_of(served.request, reader.user)
+        if not (is_for_user or _is_visitor_of_cache(reader, conditional, served, search)):
+            if value != conditional.value:
+                unchecked[name] = _FOUND_BY_VIEW
+        elif _needs_user_of_view(conditional, served, search):
+            unchecked[name] = _FOUND_BY_VIEW
+        elif record is search.earlier_reads.get(key) and _has_many_values(conditional):
+            unchecked[name] = _READ_IN_FRONT
+        else:
+            read = (name, is_for_user)
+            digests[read] = _digest_of_value(name, value)
+            if digests[read] != search.differences.get(read, digests[read]):
+                unchecked[name] = _FOUND_BY_VIEW
+                search.is_misled |= search.had_outage or reader.has_failed
+    return digests, unchecked
+
+
+def _has_many_values(conditional: Conditional) -> bool:
+    values = [conditional.value, *(value for _condition, value in conditional.cases)]
+    return len(set(map(repr, values))) > MAX_VALUES_IN_FRONT
+
+
+def _is_visitor_of_cache(
+    reader: Visitor, conditional: Conditional, served: RequestVisitor, search: Search
+) -> bool:
+    """Whether the rules saw the visitor that a hit sees, rather than one that the view named."""
+    if search.visitor is None:  # a subclass of the middleware looks for pages in its own way
+        return False
+    if reader is search.visitor:
+        return True
+    return reader.takes_from(served.request, conditional.attributes)
+
+
+def _needs_user_of_view(conditional: Conditional, served: RequestVisitor, search: Search) -> bool:
+    """Whether the rules need a user whom only the view has logged in, as DRF does by a token."""
+    if served.user is search.user or conditional.attributes.isdisjoint({*USER_ATTRIBUTES, SHARE}):
+        return False
+    return is_logged_in(served.user, served.request, served.request_lookups)
+
+
+class _Copy:
+    """The cache as Django's middleware sees it, for the copy that `search` has led to."""
+
+    def __init__(self, cache: Any, search: Search) -> None:
+        self._cache = cache
+        self._search = search
+        self._id = _digest((search.page_id, search.differences))
+        self.is_stored = False
+        self.is_refused = False
+
+    def get(self, key: str) -> Any:
+        return self._cache.get(self._key(key))
+
+    def set(self, key: str, value: Any, timeout: float) -> None:
+        """Django calls this twice for a page that it wants stored: first for its Vary header."""
+        self.is_stored = self.is_stored or self._may_store(timeout)
+        if self.is_stored:
+            self._cache.set(self._key(key), value, timeout)
+
+    def _key(self, key: str) -> str:
+        if not self._search.differences:
+            return key
+        return f"raft_config.page.{_digest((self._id, key))}"
+
+    def _may_store(self, timeout: float) -> bool:
+        search = self._search
+        if not search.differences:
+            return True
+        if search.is_misled or search.version != current().version:
+            return False  # the view may have read other values than those in the key
+        # A list rather than a counter: many requests may render the same copy at once.
+        key = f"raft_config.copies.{search.page_id}"
+        copies = self._cache.get(key) or []
+        if self._id in copies:
+            return True
+        self.is_refused = len(copies) + 1 >= MAX_COPIES
+        if not self.is_refused:
+            self._cache.set(key, [*copies, self._id], timeout)
+        return not self.is_refused
+
+
+def _digest_of_value(name: str, value: Any) -> str:
+    try:
+        # The JSON form, because a repr may differ between processes, or hide a difference.
+        return _digest(declared()[name].to_json(value))
+    except (KeyError, SchemaError):  # another release's setting; a default that cannot be stored
+        return _digest(value)
+
+
+def _digest(value: object) -> str:
+    return hashlib.sha256(repr(value).encode()).hexdigest()[:32]
+
+
+def _has_credentials_in_key(request: Any, response: Any) -> bool:
+    """Whether Django's own key keeps this visitor's page from other users."""
+    return any(
+        header in request.headers and has_vary_header(response, header)
+        for header in ("Authorization", "Cookie")
+    )
+
+
+def _warn_once(
+    message: str, served: RequestVisitor, name: str, error: Exception | None = None
+) -> None:
+    facts = {"view": served.view_name, "name": name, "limit": MAX_COPIES}
+    if wants_hints() and _logged.begins(message % facts, type(error)):
+        logger.warning(message, facts, exc_info=error)
