@@ -8,7 +8,7 @@ from raft_config import Conditional, Setting, config, history, proposals, rollou
 from raft_config.exceptions import ConflictError, InvalidCommandError
 from raft_config.flags import add_to_flag, remove_from_flag
 
-from .sales import at, timeline
+from .sales import at, in_admin, in_program, made, timeline
 
 pytestmark = pytest.mark.usefixtures("wait")
 
@@ -122,3 +122,31 @@ def test_undo_of_an_edit_during_a_later_step_pauses_the_rollout_at_the_earlier_o
 
     status = rollouts.status("BETA")
     assert (status.state, status.rollout.step) == ("paused", 0)
+
+
+def test_set_ends_a_rollout_and_keeps_its_share():
+    rollouts.start("BETA", True, STEPS)
+
+    config.set("BETA", False)
+
+    assert timeline("BETA") == "stays “For 10 % of visitors: on. Else: off.”."
+    with pytest.raises(InvalidCommandError, match="No roll-out"):
+        rollouts.take_back("BETA")
+
+
+@pytest.mark.parametrize(
+    ("rollout_end", "make_sale", "sale_end", "state"),
+    [
+        (None, in_program, 12, "running"),
+        (9, in_admin, 2, "running"),
+        (9, in_program, 2, "ended"),
+        (9, in_admin, 9, "ended"),
+    ],
+)
+def test_what_follows_a_sale_during_a_rollout(wait, rollout_end, make_sale, sale_end, state):
+    rollouts.start("FEE", 3, STEPS, expires_at=at(rollout_end))
+    made(make_sale(20, None, sale_end))
+
+    wait(sale_end)
+
+    assert (rollouts.status("FEE").state, config.FEE) == (state, 5)
