@@ -568,6 +568,7 @@ def test_peer_that_hangs_holds_the_page_up_for_a_second_at_most(node, monkeypatc
         raise PeerUnavailableError("late")
 
     elect(node)
+    node.transport.down = {"b", "c"}  # or they would still answer heartbeats
     monkeypatch.setattr(node.transport, "call", hang)
     monkeypatch.setattr(survey, "PAGE_SECONDS", 0.05)
     try:

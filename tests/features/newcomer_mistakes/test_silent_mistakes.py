@@ -138,7 +138,7 @@ def read_for_ada():
 
 def by_eager_celery():
     with Celery(set_as_current=False) as app:
-        return app.task(read_for_ada, shared=False).apply().get()
+        return app.task(read_for_ada, shared=False).apply().result
 
 
 def by_immediate_backend():
