@@ -22,6 +22,10 @@ REPEATABLE := --hypothesis-profile quick --randomly-seed=1
 # These folders and files have no quick test, and each worker would import them for nothing.
 MARKED_FILES = $(shell grep -rlE --include='test_*.py' '^pytestmark = .*mark\.(long|slow)' tests)
 LEFT_OUT = $(addprefix --ignore=,tests/system/browser tests/system/e2e tests/system/installed tests/system/remedies $(MARKED_FILES))
+# One more than there are cores, because tests also wait. Beyond eight, little is gained: each
+# worker first collects all tests.
+CORES = $(shell nproc 2>/dev/null || getconf _NPROCESSORS_ONLN)
+WORKERS ?= $(shell [ $(CORES) -lt 8 ] && echo $$(($(CORES) + 1)) || echo 8)
 QUICK := -m "not long and not slow"
 
 # djLint needs Python 3.11, and its older releases format differently.
@@ -33,10 +37,9 @@ TEMPLATES := raft_config/templates demo_site/templates
 demo: $(RUNS)
 	@$(PYTHON) -m demo_site
 
-# Three workers on two cores, because tests also wait. .ci/run has the slow tests, and those that
-# need a server or a browser.
+# .ci/run has the slow tests, and those that need a server or a browser.
 test: $(INSTALLED)
-	@$(PYTHON) -m pytest -n 3 --dist worksteal $(QUICK) $(LEFT_OUT) $(REPEATABLE)
+	@$(PYTHON) -m pytest -n $(WORKERS) --dist worksteal $(QUICK) $(LEFT_OUT) $(REPEATABLE)
 
 # pytest comes last: its closing line, after the coverage report, is the verdict.
 check: $(INSTALLED)

@@ -296,7 +296,8 @@ def test_master_of_uwsgi_keeps_no_connection(database, monkeypatch):
     assert config.LIMIT == 30
     eventually(lambda: not pollers())
     with pytest.raises(sqlite3.ProgrammingError, match="closed database"):
-        database.used[-1].cursor()
+        # Not through the instance, which would note a use that later forks wait for.
+        sqlite3.Connection.cursor(database.used[-1])
 
 
 def test_thread_has_nothing_of_the_context_that_starts_it(monkeypatch):

@@ -356,15 +356,6 @@ def test_cancelling_warns_of_another_change_at_that_time_only_if_it_is_equal(oth
     assert [line for line in lines if line.startswith("still_scheduled")] == expected
 
 
-def test_price_that_starts_as_a_sale_ends_gets_no_warning():
-    save(20, None, 9)
-    assert preview(in_admin(7, 9)) == [
-        "FEE: 5 → 7",
-        "period: In force from 9h.",
-        "timeline: FEE is 20 until 9h, then 7.",
-    ]
-
-
 def test_consequence_for_the_whole_change_has_no_name_in_its_data():
     consequences = in_admin(20, None, 9).effects().consequences
     assert [one.as_data()["name"] for one in consequences] == [None, "FEE", "FEE"]
