@@ -124,9 +124,11 @@ class JSONTextField(WrappedField):
         """The value with one item per line; None if it would not survive that format."""
         if not self.takes_lines or not isinstance(value, list | tuple | None):
             return None
+        if value and self.setting.checks_items and self.items.need_no_quotes(value):  # for speed
+            return "\n".join(map(str, value))
         text = self.items.write(value or ())
         try:
-            return text if _indented(self.to_python(text)) == _indented(value) else None
+            return text if _json(self.to_python(text)) == _json(value) else None
         except ValidationError:
             return None
 
@@ -142,7 +144,7 @@ class JSONTextField(WrappedField):
 
     def has_changed(self, initial: Any, data: Any) -> bool:
         try:  # compare as JSON, because True == 1 in Python, and key order matters
-            return not self.disabled and _indented(self.to_python(data)) != _indented(initial)
+            return not self.disabled and _json(self.to_python(data)) != _json(initial)
         except ValidationError:
             return True
 
@@ -160,7 +162,12 @@ def _hint(items: Items) -> str:
 
 
 def _indented(value: Any) -> str:
-    return json.dumps(plain_value(value), indent=2, ensure_ascii=False, cls=Encoder)
+    return _json(value, indent=2)
+
+
+def _json(value: Any, indent: int | None = None) -> str:
+    """Python writes JSON several times faster without an indent."""
+    return json.dumps(plain_value(value), indent=indent, ensure_ascii=False, cls=Encoder)
 
 
 def _parsed_json(text: str) -> Any:

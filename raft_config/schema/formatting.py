@@ -33,7 +33,7 @@ from .resolution import own, setting_of
 from .setting import Setting
 from .shortening import shorten
 from .stored_values import read_stored
-from .strict_json import UnreadableValue, parse_cases, parse_json, plain_value
+from .strict_json import UnreadableValue, is_flat, parse_cases, parse_json, plain_value
 from .text import amount_and_unit, clock, date_and_time, empty_word, write
 from .wording import isolated
 
@@ -79,7 +79,10 @@ def _display_json(setting: Setting, value: object) -> str:
 
 def _display_items(setting: Setting, values: Sequence[object]) -> str:
     labels = setting_labels(setting)
-    texts = [_display_item(setting, value, labels) for value in values]
+    if is_flat(values) and not labels:
+        texts = setting.items.write_each(values)
+    else:
+        texts = [_display_item(setting, value, labels) for value in values]
     return written_items(setting, labels).on_one_line(texts)
 
 

@@ -31,6 +31,7 @@ from .fields import (
 from .files import FILES, FileField, ImageField, StoredFile, load_file
 from .strict_json import (
     MAX_JSON_DEPTH,
+    is_flat,
     require_bool,
     require_finite,
     require_integer,
@@ -343,6 +344,8 @@ def _dump_items(value: Any, depth: int = 0) -> Any:
     if isinstance(value, dict):
         return {key: _dump_items(inner, depth + 1) for key, inner in value.items()}
     if isinstance(value, list | tuple):
+        if is_flat(value):
+            return list(value)
         return [_dump_items(inner, depth + 1) for inner in value]
     for python_type in _TYPES:
         if isinstance(value, python_type):

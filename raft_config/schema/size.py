@@ -6,7 +6,7 @@ exact depth is checked by `require_json`. What is refused here would be refused 
 
 from __future__ import annotations
 
-from typing import Final
+from typing import Any, Final
 
 from django.core.exceptions import ValidationError
 from django.utils.translation import gettext as _
@@ -27,8 +27,14 @@ _MOST_LEVELS: Final = 2 * MAX_JSON_DEPTH
 def require_room(value: object) -> None:
     """Raise ValidationError if the value cannot fit in a log entry. Counting stops at the limit."""
     remaining_bytes = get_config().timing.max_command_bytes
+    level: list[Any]
     level = [value.value, *value.cases] if isinstance(value, Conditional) else [value]
     for _depth in range(_MOST_LEVELS):
+        types = set(map(type, level))
+        if types == {int}:  # a long list of ids, which is counted already
+            return
+        if types == {str} and sum(map(len, level)) <= remaining_bytes:  # names that clearly fit
+            return
         below: list[object] = []
         for part in level:
             if isinstance(part, str):

@@ -90,6 +90,8 @@ class Operands:
     @cached_property
     def networks(self) -> frozenset[Network]:
         """The operands that are networks or IPv6 addresses, both of which have many spellings."""
+        if not _may_be_network("".join(self._operands)):  # for speed
+            return frozenset()
         candidates = map(_network, self._operands)
         return frozenset(network for network in candidates if network is not None)
 
@@ -118,8 +120,12 @@ class Operands:
 
     def _parsed_operands(self, parse: Parser) -> frozenset[Hashable]:
         if parse not in self._parsed:
-            parsed = {_try_parse(parse, operand) for operand in self._operands}
-            self._parsed[parse] = frozenset(parsed - {None})
+            try:
+                parsed = set(map(parse, self._operands))
+            except UNREADABLE:  # the slower way, for operands of several types
+                parsed = {_try_parse(parse, operand) for operand in self._operands}
+            parsed.discard(None)
+            self._parsed[parse] = frozenset(parsed)
         return self._parsed[parse]
 
     def _substrings(self, text: str, test: TextTest) -> Iterator[str]:
@@ -198,7 +204,11 @@ def _try_parse(parse: Parser, operand: str) -> Hashable:
 
 
 def _network(operand: str) -> Network | None:
-    return network_in(operand) if "/" in operand or ":" in operand else None
+    return network_in(operand) if _may_be_network(operand) else None
+
+
+def _may_be_network(text: str) -> bool:
+    return "/" in text or ":" in text
 
 
 def _uuid_digits(operand: str) -> str:

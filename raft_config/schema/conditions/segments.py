@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Any
 
+from ..strict_json import is_flat
 from .comparisons import text_of
 from .conditional import EXACT, Clause, Condition, Conditional, VisitorFacts, values_in
 from .operands import Operands
@@ -28,6 +29,8 @@ class NamedList:
     @cached_property
     def texts(self) -> list[str]:
         """The items, as they would be written in a rule."""
+        if is_flat(self._items):
+            return list(map(str, self._items))
         return [text_of(item, is_exact=True) for item in self._items]
 
     def lookup_for(self, attribute: str) -> Operands:
