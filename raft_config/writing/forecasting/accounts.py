@@ -7,12 +7,13 @@ they may see are found.
 from __future__ import annotations
 
 import string
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from typing import Any, Final
 
 from django.apps import apps
 from django.core.exceptions import ValidationError
+from django.db.models import QuerySet
 
 from ...live.attributes import user_model
 from ...live.visible_accounts import accounts_for
@@ -22,6 +23,10 @@ MAX_GROUPS: Final = 1000
 MAX_GUESSED_LENGTH: Final = 60
 """Each character of a name adds about 80 possible typos to look up."""
 _NAMES_PER_QUERY: Final = 500
+_MAX_LOOKED_UP: Final = 1000
+"""Up to this many names are always looked up by the index."""
+_READS_PER_LOOKUP: Final = 4
+"""Reading this many names of the whole table takes no longer than looking up one."""
 _USUAL_CHARACTERS: Final = string.ascii_lowercase + string.digits + "@.-_ "
 
 
@@ -41,14 +46,31 @@ def existing_names(kind: str, names: Iterable[str], reader: Any = None) -> set[s
     else:
         lists = [_groups()]
         field = "name"
-    wanted = sorted(set(names))
-    existing: list[Any] = []
+    wanted = set(names)
+    existing: set[str] = set()
+    for rows in lists:
+        all_names = rows.order_by().values_list(field, flat=True)
+        if _is_faster_to_read_all(all_names, len(wanted)):
+            existing |= wanted.intersection(map(str, all_names))
+        else:
+            existing.update(map(str, _look_up(all_names, field, sorted(wanted))))
+    return existing
+
+
+def _is_faster_to_read_all(all_names: QuerySet[Any, Any], wanted_count: int) -> bool:
+    """Whether a long list covers much of the table. A count would read all of a large one."""
+    if wanted_count <= _MAX_LOOKED_UP:
+        return False
+    return not all_names[wanted_count * _READS_PER_LOOKUP :].exists()
+
+
+def _look_up(all_names: QuerySet[Any, Any], field: str, wanted: Sequence[str]) -> list[Any]:
+    found: list[Any] = []
     for start in range(0, len(wanted), _NAMES_PER_QUERY):
         batch = wanted[start : start + _NAMES_PER_QUERY]
-        for rows in lists:
-            with suppress(ValidationError, ValueError):  # the username field is not a text field
-                existing += rows.filter(**{f"{field}__in": batch}).values_list(field, flat=True)
-    return {str(name) for name in existing}
+        with suppress(ValidationError, ValueError):  # the username field is not a text field
+            found += all_names.filter(**{f"{field}__in": batch})
+    return found
 
 
 def intended_name(kind: str, typed: str, reader: Any = None) -> str:
