@@ -5,12 +5,14 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
+from functools import lru_cache
 from itertools import groupby
 from typing import Any, Final, Literal
 
 from .. import permissions
 from ..approvals import requests
 from ..history import records
+from ..history.comparison import side_of
 from ..history.forecast import forecast
 from ..live.setting_state import state_in
 from ..node.node import get_node
@@ -31,6 +33,7 @@ from ..state_machine.state import Plan, Scheduled
 from ..state_machine.switching import changed_text
 from ..writing.planning.undo import can_undo_schedule_change, is_too_late_to_undo
 from .bylines import Byline, author_of, author_of_change, sentences_for, sentences_of_request
+from .differences import HtmlStyle
 from .times import moment, with_weekday, with_zone
 from .value_steps import ValueStep, coming_step, step_of
 from .wording import MAX_NAMED
@@ -148,6 +151,8 @@ def applied_rows(
     """One row per log entry in `history`. `plans` holds what those entries scheduled."""
     changeable = permissions.changeable(user)
     too_late = {plan.index for plan in plans if is_too_late_to_undo(plan)}
+    # The old value of one row is the new value of the next, and a long list is slow to decode.
+    style = HtmlStyle(read_side=lru_cache(maxsize=3)(side_of))
     for index, group in groupby(history, key=lambda change: change.index):
         changes = list(group)
         may_change = any(change.name in changeable for change in changes)
@@ -158,7 +163,7 @@ def applied_rows(
             kind="made",
             index=index,
             author=author_of_change(changes[0]),
-            steps=[replace(step, is_expiry=is_end) for step in steps],
+            steps=[replace(step, style=style, is_expiry=is_end) for step in steps],
             may_change=may_change,
             more=len(changes[MAX_STEPS:]),
             can_undo=may_change and not is_end and index not in too_late,

@@ -10,7 +10,6 @@ through `written_text` and the style's `write`, which mask what must not be show
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import groupby
@@ -28,7 +27,16 @@ from ..schema.conditions import Clause, Condition
 from ..schema.conditions.conditional import quoted_operand
 from ..schema.conditions.phrases import audience, phrase, quoted_if_word, short_list
 from ..schema.differences import NEW, OLD, SAME, Part, Splitter, difference, shortened, words_in
-from .comparison import MAX_SHORT, DisplayValue, Side, edited_rules, side_of, splitter_for
+from ..schema.list_changes import ListChange
+from .comparison import (
+    MAX_SHORT,
+    DisplayValue,
+    Side,
+    WriteValue,
+    edited_rules,
+    side_of,
+    splitter_for,
+)
 
 MAX_EDITED_LIST: Final = 36
 """How many characters of an edited list are enough to tell which list it is: one UUID."""
@@ -51,6 +59,8 @@ class Style:
     max_clauses: int = 10
     arrow: str = "→"
     marks_defaults: bool = True
+    read_side: Callable[[str, str | None, WriteValue], Side] = side_of
+    """A page with consecutive changes passes a function that decodes each version only once."""
     quotes_words: ClassVar[bool] = True
     """Whether added and removed names need quotes, because `mark` does not set them apart."""
 
@@ -186,7 +196,7 @@ class _Summarizer:
         yield _Statement(template, {"value": self.style.value(new.text)})
 
     def _side(self, text: str | None) -> Side:
-        return side_of(self.after.name, text, self.style.write)
+        return self.style.read_side(self.after.name, text, self.style.write)
 
     def _describe_switch(self) -> Iterator[_Statement]:
         if self.before.is_off != self.after.is_off:
@@ -287,13 +297,11 @@ class _Summarizer:
         return _Statement(f"{statement.template} %(remark)s", {**statement.facts, "remark": remark})
 
     def _list_change(self, old: Sequence[str], new: Sequence[str]) -> str:
-        # A name that was listed twice, and is now listed once, has not been removed.
-        old_names = list(dict.fromkeys(old))
-        new_names = list(dict.fromkeys(new))
+        change = ListChange(old, new)
         width = self.style.width
         write = quoted_if_word if self.style.quotes_words else quoted_operand
         changes = []
-        for template, kind, names in _added_and_removed(old_names, new_names):
+        for template, kind, names in _added_and_removed(change.added, change.removed):
             listed = short_list(names, width, max_named=width, write=write)
             changes.append(self.style.fill(template, what=self.style.mark(listed, kind)))
         if not changes:
@@ -356,7 +364,8 @@ class _Summarizer:
         setting = self.after.setting
         if setting is None or old.items is None or new.items is None:
             return
-        for template, kind, items in _added_and_removed(old.items, new.items):
+        change = ListChange(old.items, new.items)
+        for template, kind, items in _added_and_removed(change.inserted, change.deleted):
             # Further items would be truncated anyway.
             written = self._write_items(setting, items[: self.style.width])
             yield _Statement(template, {"what": self.style.value(written, kind)})
@@ -394,12 +403,12 @@ def _is_list_edit(old: Clause, new: Clause) -> bool:
 
 
 def _added_and_removed(
-    old: Sequence[Any], new: Sequence[Any]
+    added: list[Any], removed: list[Any]
 ) -> Iterator[tuple[str, str, list[Any]]]:
     """Yield a template, a kind of mark and the items: for the added ones, then the removed ones."""
-    if added := _without(new, old):
+    if added:
         yield _("added %(what)s"), NEW, added
-    if removed := _without(old, new):
+    if removed:
         yield _("removed %(what)s"), OLD, removed
 
 
@@ -415,15 +424,3 @@ def _long_difference(old: str, new: str, split: Splitter) -> list[Part]:
         return []
     parts = difference(old, new, split)
     return parts if any(part.kind == SAME for part in parts) else []
-
-
-def _without(items: Sequence[Any], others: Sequence[Any]) -> list[Any]:
-    """Return `items` minus `others`. Each of `others` removes at most one equal item."""
-    counts = dict(Counter(map(repr, others)))  # because True == 1
-    remaining = []
-    for item, key in zip(items, map(repr, items), strict=True):
-        if counts.get(key):
-            counts[key] -= 1
-        else:
-            remaining.append(item)
-    return remaining

@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Hashable, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property, partial
 from typing import Any, Final, NamedTuple
@@ -16,6 +15,7 @@ from ..schema.conditions import Condition
 from ..schema.conditions.phrases import phrase
 from ..schema.differences import Splitter, items_in, words_in
 from ..schema.formatting import written_text
+from ..schema.strict_json import is_flat
 
 MAX_COMPARED_RULES: Final = 20
 """How many old rules an edited one is compared with, to keep the time linear."""
@@ -30,7 +30,7 @@ class DisplayValue:
     """A value for display. Values are compared by `key`, because `text` may be masked."""
 
     write: Callable[[], str]
-    key: str
+    key: Hashable
     is_default: bool = False
     items: Sequence[Any] | None = None
     """The items, if the value is a list that is not masked."""
@@ -83,11 +83,8 @@ def decoded_side(write: WriteValue, setting: Setting[Any], decoded: Any) -> Side
     """Like `side_of`, for a value that is decoded already. Its rules are never left out."""
 
     def for_display(value: Any) -> DisplayValue:
-        key = repr(value)  # because True == 1
-        with suppress(SchemaError):  # a default need not be storable
-            key = repr(setting.to_json(value))
         items = value if isinstance(value, list | tuple) and not setting.is_secret else None
-        return DisplayValue(lambda: write(setting, value), key, items=items)
+        return DisplayValue(lambda: write(setting, value), _key_of(setting, value), items=items)
 
     if not isinstance(decoded, Conditional):
         return Side(for_display(decoded), {})
@@ -98,6 +95,20 @@ def decoded_side(write: WriteValue, setting: Setting[Any], decoded: Any) -> Side
         rules[RuleKey(condition, occurrences[condition])] = for_display(value)
     base = for_display(for_everybody(decoded))
     return Side(base, rules, salt=decoded.salt if decoded.has_shares else "")
+
+
+def _key_of(setting: Setting[Any], value: Any) -> Hashable:
+    """Values are compared in their stored form, and as strings, because True == 1.
+
+    A list of ids or names has that form already, and may be long.
+    """
+    if isinstance(value, list) and is_flat(value):
+        return tuple(value)
+    try:
+        raw = setting.to_json(value)
+    except SchemaError:  # a default need not be storable
+        return repr(value)
+    return tuple(raw) if isinstance(raw, list) and is_flat(raw) else repr(raw)
 
 
 def splitter_for(old: Condition, new: Condition) -> Splitter:
@@ -133,13 +144,13 @@ def lost_rules(old: Side, new: Side) -> set[RuleKey]:
     return lost
 
 
-def _count_values(side: Side) -> Counter[tuple[Condition, str]]:
+def _count_values(side: Side) -> Counter[tuple[Condition, Hashable]]:
     return Counter((rule.condition, value.key) for rule, value in side.rules.items())
 
 
 def edited_rules(old: Side, new: Side) -> dict[RuleKey, RuleKey]:
     """Map each rule of which only the share or the operands were edited to the old rule."""
-    candidates: dict[tuple[object, str], list[RuleKey]] = {}
+    candidates: dict[tuple[object, Hashable], list[RuleKey]] = {}
     for rule, value in old.rules.items():
         if rule not in new.rules:
             candidates.setdefault((_structure(rule), value.key), []).append(rule)

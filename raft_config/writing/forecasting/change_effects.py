@@ -51,6 +51,7 @@ from .rule_warnings import (
     who_keeps_new_value,
 )
 from .segment_effects import (
+    change_between,
     dependent_warnings,
     list_consequences,
     new_use_warnings,
@@ -394,10 +395,11 @@ class _Change:
     ) -> Iterator[Consequence]:
         """What this edit of a named list does. `changed` are all settings of the command."""
         uses = uses_with(self.command.values, present)
-        yield from list_consequences(self.replaced, self.after, uses, reader, self.wording)
+        change = change_between(self.replaced, self.after)
+        yield from list_consequences(self.name, change, uses, reader, self.wording)
         unchanged = [name for name in dependents(self.name, uses, reader) if name not in changed]
         flags = [present.setting_state_of(name) for name in unchanged]
-        yield from dependent_warnings(self.replaced, self.after, flags, self.wording)
+        yield from dependent_warnings(self.name, change, flags, self.wording)
 
     def next_value(self) -> Iterator[Consequence]:
         """Report the value that is restored next, or a scheduled value hidden by a switch-off."""

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, Final
 
@@ -19,6 +18,8 @@ from ...schema.conditions.localized import joined
 from ...schema.conditions.operators import NAMING
 from ...schema.conditions.phrases import short_list
 from ...schema.conditions.segments import NamedList
+from ...schema.list_changes import ListChange
+from ...schema.strict_json import is_flat
 from .advice import unchecked_warnings, warnings_about_items
 from .consequences import Consequence, ConsequenceKind
 from .doubtful_items import doubts_about
@@ -28,69 +29,66 @@ MAX_NAMED: Final = 10
 MAX_CHARACTERS: Final = 300
 
 
+def change_between(before: SettingState, after: SettingState) -> ListChange:
+    """Compare two versions of a named list as rules do, for which 7 and "7" are the same item."""
+    has_one_type = after.setting is not None and after.setting.checks_items
+    if has_one_type and is_flat(before.value) and is_flat(after.value):  # for speed
+        return ListChange(before.value, after.value)
+    return ListChange(NamedList(before.value).texts, NamedList(after.value).texts)
+
+
 def list_consequences(
-    before: SettingState,
-    after: SettingState,
-    uses: list[SegmentUse],
-    reader: Any,
-    wording: Wording,
+    name: str, change: ListChange, uses: list[SegmentUse], reader: Any, wording: Wording
 ) -> Iterator[Consequence]:
     """Name the settings that change with this list, and check its new items as a rule would."""
-    name = after.name
     names = dependents(name, uses, reader)
-    if names and before.value != after.value:
+    if names and not change.is_empty:
         text = _("This also changes who gets what in %(others)s, whose rules name %(name)s.")
         others = joined([wording.name(other) for other in names])
         facts = {"name": wording.name(name), "others": others}
         yield Consequence(ConsequenceKind.DEPENDENTS, name, text % facts)
-    old_items = set(NamedList(before.value).texts)
-    added = [item for item in NamedList(after.value).texts if item not in old_items]
+    added = NamedList(change.added).texts
     for attribute in sorted({use.attribute for use in uses if use.segment == name}):
         for warning in warnings_about_items(attribute, added, reader):
             yield Consequence(ConsequenceKind.DOUBTFUL_ITEM, name, warning)
     if wants_hints():
         for warning in doubts_about(wording.name(name), added):
             yield Consequence(ConsequenceKind.DOUBTFUL_ITEM, name, warning)
-    for warning in _duplicate_warnings(before, after, wording):
+    for warning in _duplicate_warnings(wording.name(name), change):
         yield Consequence(ConsequenceKind.DOUBTFUL_ITEM, name, warning)
 
 
-def _duplicate_warnings(
-    before: SettingState, after: SettingState, wording: Wording
-) -> Iterator[str]:
+def _duplicate_warnings(label: str, change: ListChange) -> Iterator[str]:
     """Warn of duplicates: deleting one of two equal lines leaves the customer in the list."""
-    old_counts = Counter(NamedList(before.value).texts)
-    new_counts = Counter(NamedList(after.value).texts)
-    name = wording.name(after.name)
-    if repeated := [item for item in new_counts - old_counts if new_counts[item] > 1]:
+    if repeated := change.added_duplicates:
         text = _("%(name)s now has %(items)s more than once.")
-        yield text % {"name": name, "items": _listed(repeated)}
-    if remaining := [item for item in old_counts - new_counts if item in new_counts]:
+        yield text % {"name": label, "items": _listed(repeated)}
+    if remaining := change.removed_duplicates:
         text = _("%(name)s still has %(items)s. Only a duplicate is removed.")
-        yield text % {"name": name, "items": _listed(remaining)}
+        yield text % {"name": label, "items": _listed(remaining)}
 
 
 def dependent_warnings(
-    before: SettingState, after: SettingState, flags: Iterable[SettingState], wording: Wording
+    name: str, change: ListChange, flags: Iterable[SettingState], wording: Wording
 ) -> Iterator[Consequence]:
     """Warn of each of these flags for which the edit of its list does less than it seems to."""
-    old_items = set(NamedList(before.value).texts)
-    new_items = set(NamedList(after.value).texts)
+    has_additions = bool(change.added)
+    removed = set(NamedList(change.removed).texts)
     for flag in flags:
         if flag.setting is None or flag.setting.is_secret:
             continue
         label = wording.name(flag.name)
-        if flag.is_off and new_items - old_items:
+        if flag.is_off and has_additions:
             text = _("%s is switched off, so its rules do not apply now.") % label
-            yield Consequence(ConsequenceKind.DOUBTFUL_ITEM, after.name, text)
+            yield Consequence(ConsequenceKind.DOUBTFUL_ITEM, name, text)
         named: set[str] = set()
         for use in uses_of(flag):
-            if use.segment == after.name:
+            if use.segment == name:
                 named |= _own_names(flag, use.attribute)
-        if remaining := named & (old_items - new_items):
+        if remaining := named & removed:
             text = _("%(name)s also names %(items)s in a rule of its own.")
             text %= {"name": label, "items": _listed(remaining)}
-            yield Consequence(ConsequenceKind.DOUBTFUL_ITEM, after.name, text)
+            yield Consequence(ConsequenceKind.DOUBTFUL_ITEM, name, text)
 
 
 def still_listed_warnings(
@@ -115,8 +113,8 @@ def _own_names(flag: SettingState, attribute: str) -> set[str]:
     return names
 
 
-def _listed(items: Iterable[str]) -> str:
-    return short_list(sorted(items), MAX_CHARACTERS, MAX_NAMED)
+def _listed(items: Iterable[str | int]) -> str:
+    return short_list(sorted(map(str, items)), MAX_CHARACTERS, MAX_NAMED)
 
 
 def uses_with(new_texts: Mapping[str, str], present: Present) -> list[SegmentUse]:

@@ -13,11 +13,15 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from ...exceptions import ConflictError, InvalidCommandError, noop
+from ...live.cache import latest
 from ...live.setting_state import SettingState
+from ...schema import declared
 from ...state_machine import Answer
 from ..answering.from_python import write_from_python
 from ..answering.stored_change import StoredChange
 from ..building.command_builder import Author
+from ..forecasting.consequences import Effects
+from ..forecasting.trial import Present
 from ..sending.delivery import catch_up, earlier_answer, read_latest
 from .plan import ChangePlan
 
@@ -53,6 +57,14 @@ class ListEdit(ChangePlan):
             if plan.is_empty:  # perhaps by a retry with the same request id
                 return earlier_answer(author.id) or Answer(0)
         return ChangePlan.make(plan, author)
+
+    def trial_to_log(self) -> Callable[[], Effects] | None:
+        """The items of a typed list are clean already, so only `make` validates the whole list."""
+        (name,) = self.names
+        setting = declared()[name]
+        if setting.segment and setting.checks_items:
+            return lambda: self.effects(present=Present(latest().stored))
+        return ChangePlan.trial_to_log(self)
 
     def contradicts(self, stored: StoredChange) -> bool:
         """Compare only the edited items, because others may have edited the list since."""

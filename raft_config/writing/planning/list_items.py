@@ -18,7 +18,7 @@ from ...live.setting_state import SettingState
 from ...live.tracebacks import hides_secrets
 from ...schema import Setting
 from ...schema.conditions.segments import NamedList
-from ...schema.strict_json import plain_value
+from ...schema.strict_json import is_flat, plain_value
 from ..answering.options import Options
 from ..building.command_builder import Author, changeable_setting, require_room
 from ..forecasting.accounts import existing_names
@@ -129,7 +129,7 @@ def _plan_list_edit(name: str, items: Sequence[Any], *, adds: bool) -> ListEdit:
         if "user" in attributes and user_model():
             _refuse_wrong_case(state, items)
     plan = ChangePlan({})
-    if lacks_edit(state):
+    if len(edited) != len(state.value or ()):
         plan = ChangePlan({name: edited}, expected={name: state.index})
     returning = [end.returns for _temporary, end in state.running]
     # A change that empties the list, as at the end of a beta, is meant for later items too.
@@ -184,14 +184,15 @@ def _edited(value: Any, items: Sequence[Any], *, adds: bool) -> list[Any]:
     """The list `value`, which may be None, with or without `items`."""
     present = list(plain_value(value) or ())
     by_key = {_key(item): item for item in items}
+    keys = present if is_flat(present) else list(map(_key, present))
     if not adds:
-        return [item for item in present if _key(item) not in by_key]
-    present_keys = set(map(_key, present))
+        return [item for item, key in zip(present, keys, strict=True) if key not in by_key]
+    present_keys = by_key.keys() & keys
     return present + [item for key, item in by_key.items() if key not in present_keys]
 
 
-def _key(item: Any) -> Hashable:
+def _key(item: object) -> Hashable:
     """Equal for equal items. A list without a declared type may hold any JSON, and True == 1."""
     if isinstance(item, bool | list | dict):
         return ("json", json.dumps(item, sort_keys=True, default=str))
-    return ("plain", item)
+    return item
