@@ -43,11 +43,13 @@ class ListChange:
 
     @property
     def inserted(self) -> list[Any]:
-        return [self.new[place] for place in self.inserted_places]
+        places = _last_occurrences(self._new_keys, self.inserted_places)
+        return [self.new[place] for place in places]
 
     @property
     def deleted(self) -> list[Any]:
-        return [self.old[place] for place in self._deleted_places]
+        places = _last_occurrences(self._old_keys, self._deleted_places)
+        return [self.old[place] for place in places]
 
     @property
     def added(self) -> list[Any]:
@@ -80,12 +82,15 @@ class ListChange:
 
     @cached_property
     def inserted_places(self) -> list[int]:
-        """The indexes of `inserted` in the new list."""
+        """The indexes, in the new list, of the items that have no counterpart in the old one."""
         return [place for place in self._new_middle if place not in self._origins]
 
     @cached_property
     def moved_places(self) -> list[int]:
-        """The indexes, in the new list, of the fewest items that explain its new order."""
+        """The indexes, in the new list, of the items that explain its new order.
+
+        Without duplicates, these are as few as possible.
+        """
         unmoved = _longest_rising(list(self._origins.values()))
         return [place for place, origin in self._origins.items() if origin not in unmoved]
 
@@ -128,6 +133,17 @@ class ListChange:
     @cached_property
     def _still_listed(self) -> set[Hashable]:
         return _among(self._deleted, self._new_keys)
+
+
+def _last_occurrences(keys: Sequence[Hashable], places: Sequence[int]) -> list[int]:
+    """The places of the same items, where of equal ones the later counts as the extra one."""
+    wanted = Counter(keys[place] for place in places)
+    found = []
+    for place in reversed(range(len(keys))):
+        if wanted.get(keys[place]):
+            wanted[keys[place]] -= 1
+            found.append(place)
+    return found[::-1]
 
 
 def _among(keys: Iterable[Hashable], others: Sequence[Hashable]) -> set[Hashable]:
