@@ -25,7 +25,7 @@ MAX_GUESSED_LENGTH: Final = 60
 _NAMES_PER_QUERY: Final = 500
 _MAX_LOOKED_UP: Final = 1000
 """Up to this many names are always looked up by the index."""
-_READS_PER_LOOKUP: Final = 4
+_READS_PER_LOOKUP: Final = 2
 """Reading this many names of the whole table takes no longer than looking up one."""
 _USUAL_CHARACTERS: Final = string.ascii_lowercase + string.digits + "@.-_ "
 
