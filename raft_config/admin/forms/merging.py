@@ -1,4 +1,8 @@
-"""Combines two colleagues' edits of one setting, if each of them has only added names or items."""
+"""Combines two colleagues' edits of one setting.
+
+In general, each of them must only have added names or items. A named list has no order to lose, so
+there each may have removed some too.
+"""
 
 from __future__ import annotations
 
@@ -9,6 +13,7 @@ from typing import Any, NamedTuple
 from ...schema import Conditional
 from ...schema.conditions import Clause
 from ...schema.conditions.operators import EQUALITIES, NAMING
+from ...schema.list_changes import ListChange
 from ...schema.stored_values import has_unknown_fields, is_readable_rule
 
 
@@ -34,6 +39,13 @@ def with_both_additions(before: Any, theirs: Any, yours: Any) -> Any:
     except _OtherEditError:
         return None
     return None
+
+
+def with_both_edits(before: Any, theirs: Any, yours: Any) -> list[Any] | None:
+    """Their named list with your additions and removals; None if one of them has rules."""
+    if not all(isinstance(value, list) for value in (before, theirs, yours)):
+        return None
+    return ListChange(before, yours).applied_to(theirs)
 
 
 def _merged_rules(before: Conditional, theirs: Conditional, yours: Conditional) -> Conditional:

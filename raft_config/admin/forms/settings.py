@@ -26,8 +26,9 @@ from ...history.states import current_states
 from ...live.setting_state import setting_state_of, state_in
 from ...schema import Conditional, Setting
 from ...state_machine import Value
+from ...writing.forecasting.differences import text_to_show
 from ...writing.planning.plan import ChangePlan
-from .merging import with_both_additions
+from .merging import with_both_additions, with_both_edits
 from .why_and_when import WhenForm
 
 VALUE: Final = "value-"
@@ -132,7 +133,7 @@ class EditorForm(WhenForm):
         return super().clean() or self.cleaned_data
 
     def _offer_both_if_possible(self, name: str) -> None:
-        value = self._with_both_additions(name)
+        value = self._merged_value(name)
         if value is not None:
             self.merged[name] = value
             return
@@ -142,14 +143,20 @@ class EditorForm(WhenForm):
             self.errors.pop(CHOICE + name, None)
             self.add_error(CHOICE + name, _("Choose one of the two."))
 
-    def _with_both_additions(self, name: str) -> Any:
+    def _merged_value(self, name: str) -> Any:
         if self.settings[name].is_secret or name not in self.typed_names:
             return None
         before = state_in(name, self.conflicting[name].text)
         theirs = state_in(name, self.seen[name].text)
         if any(state.problem or state.rollout_record for state in (before, theirs)):
             return None
-        merged = with_both_additions(before.given, theirs.given, self.typed_values().get(name))
+        yours = self.typed_values().get(name)
+        merged = with_both_additions(before.given, theirs.given, yours)
+        has_reset = self.seen[name].index == 0 or self.cleaned_data.get(RESET + name)
+        if merged is None and self.settings[name].segment and not has_reset:
+            # Typed items may have another form than stored ones, such as another time zone.
+            as_stored = state_in(name, text_to_show(name, yours)).given
+            merged = with_both_edits(before.given, theirs.given, as_stored)
         if merged is not None and current_states([name], self.stored)[name].end:
             return None  # saving could make their temporary names permanent
         return merged
