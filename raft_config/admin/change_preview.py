@@ -28,7 +28,7 @@ from ..writing.planning.schedule_changes import Replacement
 from .forms.why_and_when import Period
 from .switched_off import with_missed_changes
 from .timing import timing_in_words
-from .value_steps import ValueStep, coming_step
+from .value_steps import ValueStep, coming_step, size_of
 from .wording import BRIEF, MAX_NAMED, WORDING
 
 ASKS_FOR_EFFECT: Final = "_effect"
@@ -40,6 +40,8 @@ _IN_TIMELINE: Final = frozenset({ConsequenceKind.PERIOD, ConsequenceKind.RETURNS
 
 
 class _LineStyle(Style):
+    compares_members = True
+
     def mark(self, line: str, kind: str = SAME) -> str:
         return isolated(super().mark(line, kind))
 
@@ -113,6 +115,8 @@ class EffectsInWords:
     def summary(self, max_words: int) -> str:
         """What changes, in as much detail as fits: both values, the new ones, or only the names."""
         names = sorted(self.texts)
+        if len(names) == 1 and declared()[names[0]].segment:  # its size would not say what changed
+            return self.lines()[0]
         if len(names) <= MAX_LINES:
             new_values = [_new_value_line(name, self.texts[name]) for name in names]
             for lines in (self.lines(), new_values):
@@ -140,9 +144,13 @@ class EffectsInWords:
             lists_steps = consequence.then is not None  # the setting's page shows them
             if consequence.kind is ConsequenceKind.ROLLOUT and not lists_steps:
                 sentences.append(consequence.text)
-            if consequence.kind is ConsequenceKind.DEPENDENTS:
-                sentences.append(consequence.text)
         return " ".join(sentences)
+
+    @property
+    def dependents(self) -> list[str]:
+        """For each named list that changes, a sentence on the flags that follow it."""
+        kind = ConsequenceKind.DEPENDENTS
+        return [consequence.text for consequence in self.consequences if consequence.kind is kind]
 
 
 def without_replaced(consequences: Iterable[Consequence]) -> list[Consequence]:
@@ -229,8 +237,10 @@ def _line(name: str, old_text: str | None, new_text: str | None, *, is_temporary
         facts = {"name": label, "value": _LINE.mark(new.in_few_words(MAX_QUOTED))}
         return _("%(name)s is resumed: %(value)s") % facts
     if old.in_words == new.in_words:
-        return f"{label} {_LINE.mark(new.in_few_words(MAX_QUOTED))}"
-    separator = ": " if old.conditional or new.conditional else " "
+        value = size_of(new, MAX_QUOTED) or new.in_few_words(MAX_QUOTED)
+        return f"{label} {_LINE.mark(value)}"
+    is_sentence = old.conditional or new.conditional or declared()[name].segment
+    separator = ": " if is_sentence else " "
     change = summarize(name, old.value_text, new.value_text, _LINE, is_temporary=is_temporary)
     return f"{label}{separator}{change}"
 

@@ -16,11 +16,12 @@ from django.http import HttpRequest, HttpResponseBase, HttpResponseRedirect
 from django.utils.translation import gettext as _
 
 from .. import permissions
+from ..cluster.report.status import is_single_site
 from ..conf.translation import localized_message
 from ..exceptions import ConflictError, RaftConfigError
 from ..history.timeline_text import requested_period_in_words
 from ..live.cache import latest
-from ..schema import label_of
+from ..schema import declared, label_of
 from ..state_machine import Origin
 from ..writing.answering.outcomes import WriteOutcome
 from ..writing.planning.plan import ChangePlan
@@ -59,6 +60,8 @@ class PlanReview(SavingView):
     carries: Mapping[str, str] = field(default_factory=dict)
     """Hidden fields that `make_plan` needs again when the form is submitted."""
     origin: str = Origin.ADMIN
+    links_to_lists: bool = False
+    """Whether to point to the page of each named list, where single names can be changed."""
     is_emergency_stop = False
     """True if the plan does not depend on the current values, and must not wait for them."""
 
@@ -142,7 +145,10 @@ class PlanReview(SavingView):
             plan = self.make_plan()
         self.left_out = dict.fromkeys(plan.forbidden, _("You may not change it."))
         for name in plan.from_environment:
-            self.left_out[name] = _("An environment variable of this node sets it.")
+            if is_single_site():
+                self.left_out[name] = _("An environment variable sets it.")
+            else:
+                self.left_out[name] = _("An environment variable of this node sets it.")
         for name, value in plan.unreadable.items():
             self.left_out[name] = _("The earlier value %s.") % localized_message(value.problem)
         for name in plan.unknown:
@@ -164,6 +170,12 @@ class PlanReview(SavingView):
         )
         return f"{_('No value changes now.')} {period}"
 
+    def _linked_lists(self) -> list[tuple[str, str]]:
+        """The name and the label of each."""
+        if not self.links_to_lists:
+            return []
+        return [(name, label_of(name)) for name in self.plan.names if declared()[name].segment]
+
     def show(self, problem: PageProblem | None = None) -> HttpResponseBase:
         start = self.plan.apply_at
         overridden = self.plan.overridden
@@ -182,5 +194,6 @@ class PlanReview(SavingView):
             left_out=[(label_of(name), reason) for name, reason in self.left_out.items()],
             overridden=list(map(label_of, overridden)),
             only_switched=list(map(label_of, only_switched)),
+            linked_lists=self._linked_lists(),
             sees_all=permissions.views_all(self.request.user),
         )

@@ -93,7 +93,7 @@ def _shared_period(values: Sequence[_NewValue]) -> str:
     if any(value.is_interrupted for value in values):
         return _in_force(first) + " " + _("Another scheduled change interrupts that.")
     if len(values) == 1 and first.returning_state:
-        returning = BRIEF.in_sentence(first.returning_state)
+        returning = BRIEF.in_sentence(first.returning_state, beside=first.span.state)
         return _in_force(first) + " " + _("Then back to %(value)s.") % {"value": returning}
     if all(value.returning_state for value in values):
         return _change_and_go_back(first, len(values))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from ..cluster.report.status import is_single_site
 from ..history.timeline_text import Wording
 from ..schema import label_of
 from ..schema.formatting import MAX_BRIEF
@@ -15,6 +16,8 @@ WORDING: Final = Wording(
     isolates=True,
     quotes_flags=True,
     advises_switch_off=False,
+    counts_items=True,
+    names_node=lambda: not is_single_site(),
 )
 BRIEF: Final = WORDING._replace(length=MAX_BRIEF, lists_conditions=False)
 

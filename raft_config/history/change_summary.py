@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
+from functools import partial
 from itertools import groupby
 from typing import Any, ClassVar, Final, NamedTuple
 
@@ -27,7 +28,9 @@ from ..schema.conditions import Clause, Condition
 from ..schema.conditions.conditional import quoted_operand
 from ..schema.conditions.phrases import audience, phrase, quoted_if_word, short_list
 from ..schema.differences import NEW, OLD, SAME, Part, Splitter, difference, shortened, words_in
+from ..schema.formatting import counted
 from ..schema.list_changes import ListChange
+from ..schema.list_phrases import few_items
 from .comparison import (
     MAX_SHORT,
     DisplayValue,
@@ -63,6 +66,8 @@ class Style:
     """A page with consecutive changes passes a function that decodes each version only once."""
     quotes_words: ClassVar[bool] = True
     """Whether added and removed names need quotes, because `mark` does not set them apart."""
+    compares_members: ClassVar[bool] = False
+    """Whether a list's duplicates and order are told apart from who joins it or leaves it."""
 
     def fill(self, template: str, **facts: str) -> str:
         return template % facts
@@ -340,7 +345,7 @@ class _Summarizer:
     def _describe_replacement(self, old: DisplayValue, new: DisplayValue) -> Iterator[_Statement]:
         """Describe a replaced value: both values in full if they are short, else the difference."""
         by_item: list[_Statement] = []
-        if old.is_long or new.is_long:
+        if self._is_named_list_for_editors or old.is_long or new.is_long:
             by_item = list(self._describe_items(old, new))
         if by_item:
             yield from by_item
@@ -356,21 +361,51 @@ class _Summarizer:
         if new.is_default:
             yield from self._back_to_default()
 
+    @property
+    def _is_named_list_for_editors(self) -> bool:
+        setting = self.after.setting
+        return self.style.compares_members and setting is not None and setting.segment
+
     def _describe_items(self, old: DisplayValue, new: DisplayValue) -> Iterator[_Statement]:
         """Describe the items added to or removed from a list.
 
-        Yield nothing if the values are not lists, or if only the order differs.
+        Yield nothing if the values are not lists, or if the style has no words for their order.
         """
         setting = self.after.setting
         if setting is None or old.items is None or new.items is None:
             return
         change = ListChange(old.items, new.items)
+        if self.style.compares_members:
+            if change.is_only_reordered:
+                yield from self._describe_order(setting, old, new)
+            yield from self._describe_members(setting, change)
+            return
         for template, kind, items in _added_and_removed(change.inserted, change.deleted):
             # Further items would be truncated anyway.
             written = self._write_items(setting, items[: self.style.width])
             yield _Statement(template, {"what": self.style.value(written, kind)})
 
-    def _write_items(self, setting: Setting[Any], items: list[Any]) -> str:
+    def _describe_order(
+        self, setting: Setting[Any], old: DisplayValue, new: DisplayValue
+    ) -> Iterator[_Statement]:
+        """A list such as a menu also shows its positions, if it is short enough."""
+        yield _Statement(_("changed only the order"))
+        if not (setting.segment or counted(setting, new.items, self.style.width)):
+            change = self._format_difference(old.text, new.text, new.splitter)
+            yield _Statement("%(change)s", {"change": change})
+
+    def _describe_members(self, setting: Setting[Any], change: ListChange) -> Iterator[_Statement]:
+        groups = [
+            *_added_and_removed(change.added, change.removed),
+            (_("added a duplicate of %(what)s"), SAME, change.added_duplicates),
+            (_("removed a duplicate of %(what)s"), SAME, change.removed_duplicates),
+        ]
+        for template, kind, items in groups:
+            if items:
+                written = few_items(items, partial(self._write_items, setting), self.style.width)
+                yield _Statement(template, {"what": self.style.mark(written, kind)})
+
+    def _write_items(self, setting: Setting[Any], items: Sequence[Any]) -> str:
         written = self.style.write(setting, items)
         texts = [str(item) for item in items]
         are_bare = written == ", ".join(texts)  # not masked, quoted, labelled or written as JSON

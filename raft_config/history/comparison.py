@@ -10,11 +10,14 @@ from typing import Any, Final, NamedTuple
 
 from django.utils.translation import gettext as _
 
+from ..live.setting_state import SettingState
 from ..schema import Conditional, SchemaError, Setting, for_everybody, setting_of
 from ..schema.conditions import Condition
 from ..schema.conditions.phrases import phrase
 from ..schema.differences import Splitter, items_in, words_in
+from ..schema.encryption import token_of
 from ..schema.formatting import written_text
+from ..schema.list_changes import ListChange
 from ..schema.strict_json import is_flat
 
 MAX_COMPARED_RULES: Final = 20
@@ -109,6 +112,26 @@ def _key_of(setting: Setting[Any], value: Any) -> Hashable:
     except SchemaError:  # a default need not be storable
         return repr(value)
     return tuple(raw) if isinstance(raw, list) and is_flat(raw) else repr(raw)
+
+
+def shown_items(state: SettingState) -> Sequence[Any] | None:
+    """The items, if everybody gets this one list, and it is not masked."""
+    setting = state.setting
+    if setting is None or setting.is_secret or state.is_off or state.problem:
+        return None
+    if not isinstance(state.given, list | tuple):
+        return None
+    was_secret = token_of(state.value_text or "") is not None
+    return None if was_secret else state.given
+
+
+def list_change(old: SettingState, new: SettingState) -> ListChange | None:
+    """The difference between two states; None unless both have `shown_items`."""
+    old_items = shown_items(old)
+    new_items = shown_items(new)
+    if old_items is None or new_items is None:
+        return None
+    return ListChange(old_items, new_items)
 
 
 def splitter_for(old: Condition, new: Condition) -> Splitter:

@@ -15,11 +15,17 @@ from django.utils.translation import ngettext
 from .._time import datetime_at
 from ..live.setting_state import SettingState, state_in
 from ..schema import Conditional, Setting, brief
-from ..schema.formatting import json_value, quoted, written_text
+from ..schema.conditions.phrases import audience
+from ..schema.conditions.summary import Audience
+from ..schema.formatting import fits, json_value, quoted, written_text
+from ..schema.list_phrases import difference_in_words
 from ..schema.wording import isolated, without_isolation
+from .comparison import list_change
 from .forecast import Span, Timeline
 
 MAX_QUOTED: Final = 120
+MAX_NARROW: Final = 32
+"""A longer description of a list needs a wide segment, or its names would be broken up."""
 MAX_SPANS: Final = 12
 """The maximum number of spans in a sentence. A thousand changes may be scheduled."""
 
@@ -44,22 +50,41 @@ class Wording(NamedTuple):
     """Whether a flag's value is quoted in a sentence, where “on” would read as a preposition."""
     advises_switch_off: bool = True
     """False for editors: they see the conditions that they keep, and may well want them."""
+    counts_items: bool = False
+    """Whether a long list is written as its size, and as what tells it from the one beside it."""
+    describe: Audience = audience
+    names_node: Callable[[], bool] = lambda: True
+    """Whether a warning says that it is about this node. The editors of a single site have none."""
 
     def value(self, setting: Setting[Any], value: object) -> str:
-        text = brief(setting, value, self.length)
+        text = brief(
+            setting, value, self.length, counts_items=self.counts_items, describe=self.describe
+        )
         return text if self.isolates else without_isolation(text)
 
-    def quoted(self, state: SettingState) -> str:
-        """The value with its conditions, as it is when the setting is on. Secrets are masked."""
-        text = self._given(state)
+    def quoted(self, state: SettingState, beside: SettingState | None = None) -> str:
+        """The value with its conditions, as it is when the setting is on. Secrets are masked.
+
+        `beside` is another value of the setting, from which the reader has to tell this one.
+        """
+        text = self._given(state) + self._difference(state, beside)
         is_quoted_already = state.conditional and self.lists_conditions
         if self._is_quoted_flag(state) and not is_quoted_already:
             return _("“%s”") % text
         return text
 
-    def in_sentence(self, state: SettingState) -> str:
+    def in_sentence(self, state: SettingState, beside: SettingState | None = None) -> str:
         """Like `quoted`, but a roll-out is named instead of the rules of its current step."""
-        return self.served(state) if state.rollout else self.quoted(state)
+        return self.served(state) if state.rollout else self.quoted(state, beside)
+
+    def _difference(self, state: SettingState, beside: SettingState | None) -> str:
+        """A remark to append to a list that is counted or cut: two of them may look alike."""
+        if not (self.counts_items and beside and state.setting):
+            return ""
+        change = list_change(beside, state)
+        if change is None or change.is_empty or fits(state.setting, change.new, self.length):
+            return ""
+        return f" ({difference_in_words(state.setting, change)})"
 
     def _is_quoted_flag(self, state: SettingState) -> bool:
         setting = state.setting
@@ -75,13 +100,13 @@ class Wording(NamedTuple):
         text = state.in_few_words(self.length)
         return quoted(isolated(text) if self.isolates else text)
 
-    def served(self, state: SettingState) -> str:
+    def served(self, state: SettingState, beside: SettingState | None = None) -> str:
         """Describe the value that visitors get in this state."""
         if state.setting and (state.is_off or state.setting.is_from_environment):
             value = self.value(state.setting, state.in_force)
             return _("%s (switched off)") % value if state.is_off else value
         if not state.rollout:
-            return self._given(state)
+            return self._given(state) + self._difference(state, beside)
         new_value = self.quoted(state_in(state.name, state.rollout.value))
         if self._is_quoted_flag(state):
             return _("%s for some visitors (roll-out)") % new_value
@@ -126,6 +151,14 @@ def _excerpt(timeline: Timeline, focus: float | None) -> list[Span | _Omission]:
     return parts
 
 
+def _served(span: Span, timeline: Timeline, wording: Wording) -> str:
+    """What visitors get in this span, compared with the one before it."""
+    for before, after in pairwise(timeline.spans):
+        if after is span:
+            return wording.served(span.state, beside=before.state)
+    return wording.served(span.state)
+
+
 def timeline_in_words(
     timeline: Timeline, wording: Wording = PLAIN, focus: float | None = None
 ) -> str:
@@ -138,10 +171,10 @@ def timeline_in_words(
         if isinstance(part, _Omission):
             parts.append(part.text)
         elif part.end:
-            facts = {"value": wording.served(part.state), "end": wording.time(part.end)}
+            facts = {"value": _served(part, timeline, wording), "end": wording.time(part.end)}
             parts.append(_("%(value)s until %(end)s") % facts)
         else:
-            parts.append(wording.served(part.state))
+            parts.append(_served(part, timeline, wording))
     is_changing = len(parts) > 1 or timeline.spans[0].state.rollout
     text = _("%(name)s is %(spans)s.") if is_changing else _("%(name)s stays %(spans)s.")
     return text % {"name": wording.name(timeline.name), "spans": _(", then ").join(parts)}
@@ -154,7 +187,8 @@ def changes_in_words(timeline: Timeline, wording: Wording, limit: int = 3) -> st
     for before, span in pairwise(spans):
         if len(parts) > limit:
             break
-        facts = {"value": wording.served(span.state), "at": wording.time(span.start or 0)}
+        value = wording.served(span.state, beside=before.state)
+        facts = {"value": value, "at": wording.time(span.start or 0)}
         if not span.is_return:
             parts.append(_("%(value)s from %(at)s") % facts)
         elif before is spans[0]:
@@ -203,9 +237,10 @@ def timeline_bar_segments(
             continue
         width = 1 + round(2 * _remaining_seconds(part) / longest)
         is_planned = bool(part.schedule_id) or part.is_resumed
-        segments.append(
-            Segment(short_wording.served(part.state), start_label(part), width, is_planned)
-        )
+        value = _served(part, timeline, short_wording)
+        if isinstance(part.state.given, list) and len(value) > MAX_NARROW:
+            width = 3
+        segments.append(Segment(value, start_label(part), width, is_planned))
     return segments
 
 

@@ -12,15 +12,18 @@ import json
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from enum import Enum
+from functools import partial
 from typing import Any, Final, TypeVar
 
+from django.utils.formats import number_format
 from django.utils.translation import gettext as _
 from django.utils.translation import ngettext
 
 from ..exceptions import SchemaError
 from ..state_machine import inner_texts, is_off
 from .conditions import Conditional
-from .conditions.summary import cases_summary, flag_summary
+from .conditions.phrases import audience
+from .conditions.summary import Audience, cases_summary, flag_summary
 from .encryption import token_of
 from .enums import label_of_member
 from .files import StoredFile
@@ -42,6 +45,8 @@ NOTHING: Final = "\N{EN DASH}"
 MAX_UNREADABLE: Final = 200
 MAX_BRIEF: Final = 32
 """Long enough for a date with its time and zone."""
+MAX_UNCOUNTED: Final = 5
+"""A list with up to this many items is never shown as its size."""
 
 T = TypeVar("T")
 
@@ -96,20 +101,48 @@ def _display_item(setting: Setting, item: object, labels: Labels) -> str:
     return setting.items.write_one(plain)
 
 
-def brief(setting: Setting, value: object, length: int = MAX_BRIEF) -> str:
+def brief(
+    setting: Setting,
+    value: object,
+    length: int = MAX_BRIEF,
+    *,
+    counts_items: bool = False,
+    describe: Audience = audience,
+) -> str:
     """Format a value for a sentence: on one line, and about `length` characters per value.
 
-    A string of several words is quoted, to set it apart from the sentence.
+    A string of several words is quoted, to set it apart from the sentence. With `counts_items`, a
+    long list is written as its size. `describe` says whom a condition is for.
     """
     if isinstance(value, Conditional):
+        write_plain = partial(brief, setting, length=length, counts_items=counts_items)
         if not value.cases:
-            return brief(setting, value.value, length)
+            return write_plain(value.value)
         if setting.is_flag and not setting.is_secret:
-            return flag_summary(value)
-        return cases_summary(value, lambda plain: brief(setting, plain, length))
+            return flag_summary(value, describe)
+        return cases_summary(value, write_plain, describe)
+    if counts_items and (size := counted(setting, value, length)):
+        return size
     text = isolated(shorten(display(setting, value), length))
     is_text = isinstance(plain_value(value), str) or bool(setting_labels(setting))
     return quoted(text) if is_text and not isinstance(value, list | tuple) else text
+
+
+def counted(setting: Setting, value: object, length: int) -> str:
+    """The size of a list that has many items and would be cut, such as "47 items"; else ""."""
+    if setting.is_secret or not isinstance(value, list | tuple) or len(value) <= MAX_UNCOUNTED:
+        return ""
+    return "" if fits(setting, value, length) else size_in_words(len(value))
+
+
+def size_in_words(count: int) -> str:
+    text = ngettext("%(count)s item", "%(count)s items", count)
+    return text % {"count": number_format(count, force_grouping=True)}
+
+
+def fits(setting: Setting, items: Sequence[object], length: int) -> bool:
+    """Whether a list is displayed in `length` characters. A far longer one is not formatted."""
+    return len(items) <= length and len(display(setting, items)) <= length
 
 
 def quoted(text: str) -> str:

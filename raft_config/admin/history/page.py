@@ -204,7 +204,8 @@ class HistoryPages(PageAdmin):
 
         title = _("Undo: %s") % short_labels(names.intersection(only or names))
         note = undo_in_words(entry.note)
-        return PlanReview(self, request, title, _("Undo"), note, make_plan).respond()
+        review = PlanReview(self, request, title, _("Undo"), note, make_plan, links_to_lists=True)
+        return review.respond()
 
     @accepts_continuation
     def restore(self, request: HttpRequest, index: int) -> HttpResponseBase:

@@ -170,6 +170,12 @@ class CancelPage(SavingView):
         consequences = [effect for effect in consequences if effect.kind not in kinds_in_template]
         if is_end(self.row):
             title = _("Keep for good: %s") % short_labels(self.plan.names)
+            # A long list is shown as its difference from the one that would have returned.
+            returning = self.row.values
+            differences = [
+                difference._replace(old=returning.get(difference.name, difference.old))
+                for difference in differences
+            ]
         else:
             title = _("Cancel a scheduled change")
         return self.render(

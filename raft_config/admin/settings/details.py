@@ -24,10 +24,13 @@ from ...rollouts.dismissals import TAKE_BACK_SECONDS, is_dismissed
 from ...rollouts.progress import RolloutStatus, status
 from ...schema import Conditional, Setting, display, display_text, for_everybody, label_of, shorten
 from ...schema.conditions.phrases import phrase
+from ...schema.formatting import counted
 from ...state_machine import ChangeRequest, Value
 from ...writing.forecasting.missing_names import missing_names
 from ..bylines import Byline, author_of, author_of_change
+from ..long_lists import MAX_WHOLE
 from ..problems import not_found
+from ..rule_lines import MAX_UNSCROLLED
 from ..value_steps import value_display
 from .failed_requests import FailedRequest, failed_requests
 
@@ -132,13 +135,23 @@ class SettingDetails:
         return value_display(self.setting, self.setting.default)
 
     @property
+    def size(self) -> str:
+        """The size of a list that does not fit on a line; else ""."""
+        return counted(self.setting, present_value(self.setting, self.state), MAX_WHOLE)
+
+    @property
+    def default_size(self) -> str:
+        """The size of a default that would fill the page; else ""."""
+        return counted(self.setting, self.setting.default, MAX_UNSCROLLED)
+
+    @property
     def length(self) -> int:
         """The length of the displayed value; 0 for a file, whose preview is HTML."""
         return 0 if isinstance(self.value, SafeString) else len(self.value)
 
     @property
     def short_value(self) -> str:
-        return shorten(self.value, MAX_CHARACTERS)
+        return self.size or shorten(self.value, MAX_CHARACTERS)
 
     @property
     def visitors(self) -> str:

@@ -343,7 +343,10 @@ class Editor(SavingView):
         if interpretation_offers(preview, self.stored, self.request.user):
             question = _("Saving asks whether this corrects the present value or interrupts it.")
             return [*preview.lines(), question]
-        return [*preview.warnings, *preview.lines(), self.effect(preview)]
+        lines = [*preview.warnings, *preview.lines(), self.effect(preview)]
+        if not self.target.own_page:  # there, “Used by” names the flags
+            lines += preview.dependents
+        return lines
 
     # -- the pages
 

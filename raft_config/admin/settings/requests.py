@@ -137,10 +137,13 @@ class RequestPage(SavingView):
         cancels = isinstance(change_request.command, CancelSchedule)
         has_period = any(effect.kind is ConsequenceKind.PERIOD for effect in consequences)
         before_heading, after_heading = _column_headings(change_request, differences)
-        if outdated:
+        if outdated or not is_open:
             requested = requests.differences_when_filed(change_request)
             differences = [difference for difference in requested if difference.name in self.names]
             before_heading, after_heading = _("At the time"), _("Requested")
+        steps = [coming_step(*difference) for difference in differences]
+        if not is_open:  # its row shows the other values, but only the size of a long list
+            steps = [step for step in steps if step.long_list]
         return self.render(
             "request",
             _("Request %d") % change_request.number,
@@ -148,7 +151,7 @@ class RequestPage(SavingView):
             row=row,
             author=author_of(change_request.note, expected=sentences_of_request(change_request)),
             is_open=is_open,
-            steps=[coming_step(*difference) for difference in differences],
+            steps=steps,
             consequences=[] if outdated else consequences,
             is_at_once=not (cancels or has_period),
             before=before_heading,

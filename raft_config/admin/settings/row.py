@@ -75,7 +75,7 @@ class Row:
         value = self.details.state.value
         if isinstance(value, StoredFile) and value.content_type not in PICTURE_TYPES:
             return value.described()  # its preview is a link, which a <summary> must not have
-        return shorten(self.details.value, MAX_SUMMARY)
+        return self.details.size or shorten(self.details.value, MAX_SUMMARY)
 
     @property
     def is_edited_elsewhere(self) -> bool:
@@ -135,12 +135,12 @@ class Row:
         """Whether the input is small enough for the list to show it unfolded."""
         if self.value is None:
             return False
+        if isinstance(self.value.field, JSONTextField):
+            return False
         widget = self.value.field.widget
         length = self.details.length
         if isinstance(widget, forms.Textarea):
-            is_text = not (
-                isinstance(self.value.field, JSONTextField) or self.details.setting.is_secret
-            )
+            is_text = not self.details.setting.is_secret
             return is_text and length <= MAX_ON_ONE_LINE and "\n" not in self.details.value
         if getattr(widget, "input_type", None) in CALENDAR_INPUTS:
             return False

@@ -3,22 +3,29 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from functools import cached_property
+from functools import cached_property, partial
 from typing import Any, Literal, NamedTuple
 
 from django.utils.text import capfirst
 from django.utils.translation import gettext as _
 
 from ...history.forecast import Span, Timeline, timeline_of
-from ...history.timeline_text import Segment, changes_in_words, gaps_in_words, timeline_bar_segments
+from ...history.timeline_text import (
+    Segment,
+    Wording,
+    changes_in_words,
+    gaps_in_words,
+    timeline_bar_segments,
+)
 from ...live.setting_state import SettingState, state_in
 from ...node.node import get_node
 from ...rollouts.progress import RolloutStatus
-from ...schema import Conditional, Setting, brief, display
+from ...schema import Conditional, Setting, display
 from ...schema.conditions.summary import audiences
 from ...state_machine import CancelSchedule, ChangeRequest, Note, Origin
 from ...writing.planning.schedule_changes import typed_reason
 from ..bylines import author_of, sentences_of_request
+from ..list_labels import Piece, labelled_audience, marked_audience, pieces_of
 from ..switched_off import is_missed, missed_changes, missed_in_words
 from ..wording import BRIEF
 from .details import SettingDetails
@@ -60,6 +67,10 @@ class Summary:
     """The status line and the buttons of one setting, for one user."""
 
     details: SettingDetails
+
+    @cached_property
+    def _wording(self) -> Wording:
+        return BRIEF._replace(describe=partial(labelled_audience, self.details.user))
 
     @property
     def is_plain(self) -> bool:
@@ -118,32 +129,42 @@ class Summary:
     @property
     def line(self) -> str:
         """The current state, in a few words."""
+        return self._line(self._wording)
+
+    @property
+    def line_pieces(self) -> list[Piece]:
+        """`line`, split so that each named list can be a link."""
+        marking = BRIEF._replace(describe=partial(marked_audience, self.details.user))
+        return pieces_of(self._line(marking))
+
+    def _line(self, wording: Wording) -> str:
         details = self.details
         setting = details.setting
         if details.is_off and setting.is_flag:
             return _("Switched off for everybody")
         if details.rollout and not (details.is_off or details.is_fixed):
-            return _progress(setting, details.rollout)
+            return _progress(setting, details.rollout, wording)
         if details.taken_back and not details.is_fixed:
             if self._is_by_guard:
                 return _("Taken back by the guard")
             return _("Taken back by %s") % details.taken_back.name
-        return self._values
+        return self._values(wording)
 
-    @property
-    def _values(self) -> str:
+    def _values(self, wording: Wording) -> str:
         setting = self.details.setting
         value = self.details.state.in_force
         if isinstance(value, Conditional) and value.cases:
-            return brief(setting, value)
+            return wording.value(setting, value)
         # The facts follow, as in "5 · until 18:00, then 3".
         if self.has_facts and not self.details.is_off:
-            return capfirst(display(setting, value)) if setting.is_flag else brief(setting, value)
+            if setting.is_flag:
+                return capfirst(display(setting, value))
+            return wording.value(setting, value)
         if setting.is_flag:
             return _("On for everybody") if value else _("Off for everybody")
         if setting.is_secret:
             return self.details.value
-        return _("%s for everybody") % brief(setting, value)
+        return _("%s for everybody") % wording.value(setting, value)
 
     @property
     def aside(self) -> str:
@@ -153,7 +174,7 @@ class Summary:
             return "" if details.setting.is_flag else _("its conditions are switched off")
         if details.rollout and details.rollout.waiting_for:
             return _("the step waits")
-        return self._values if details.taken_back and not details.is_fixed else ""
+        return self._values(self._wording) if details.taken_back and not details.is_fixed else ""
 
     @property
     def more(self) -> str:
@@ -166,12 +187,12 @@ class Summary:
         if not self.has_facts:
             return self.aside
         no_effect = _("its scheduled changes have no effect on visitors")
-        return changes_in_words(self.timeline, BRIEF) or self.aside or no_effect
+        return changes_in_words(self.timeline, self._wording) or self.aside or no_effect
 
     @property
     def upcoming(self) -> str:
         """The line below the input of a setting that has scheduled changes."""
-        if changes := changes_in_words(self.timeline, BRIEF):
+        if changes := changes_in_words(self.timeline, self._wording):
             return _("Scheduled: %s") % changes
         return capfirst(self.more)
 
@@ -181,7 +202,7 @@ class Summary:
 
     @property
     def bar(self) -> list[Segment]:
-        return timeline_bar_segments(self.timeline, BRIEF)
+        return timeline_bar_segments(self.timeline, self._wording)
 
     @property
     def has_facts(self) -> bool:
@@ -229,7 +250,7 @@ class Summary:
             wanted = state_in(details.name, request.texts[details.name])
             if wanted.conditional is None:
                 text = _("%(user)s requests %(value)s")
-                params["value"] = BRIEF.quoted(wanted)
+                params["value"] = BRIEF.quoted(wanted, beside=details.state)
         if request.number in details.outdated:
             text = _("the request of %(user)s can no longer be approved")
         label = _("Approve or decline") if request in details.to_answer else _("See the request")
@@ -237,7 +258,8 @@ class Summary:
         return Fact(text % params, RowButton("request", label, request.number), comment)
 
     def _schedule_fact(self, span: Span) -> Fact:
-        params = {"value": BRIEF.quoted(span.state), **BRIEF.period(span.start, span.until)}
+        value = self._wording.quoted(span.state, beside=self._alternative_to(span))
+        params = {"value": value, **BRIEF.period(span.start, span.until)}
         edit = ScheduleButton("edit", _("Edit"))
         cancel = ScheduleButton("cancel", _("Cancel"))
         buttons = [cancel] if span.state.rollout else [edit, cancel]
@@ -245,7 +267,9 @@ class Summary:
             text = _("%(value)s until %(end)s")
             if span.schedule_id != self.details.state.index:
                 text = _("%(value)s, interrupted now, goes on until %(end)s")
-            keep_label = _("Keep %s for good") % params["value"]
+            keep_label = _("Keep %s for good") % value
+            if value != self._wording.quoted(span.state):  # the text beside it has the names
+                keep_label = _("Keep this list for good")
             keep = ScheduleButton("cancel", keep_label)
             if self.end_now and self.end_now.number == span.schedule_id:
                 buttons = [edit, keep]  # the status line has the button that ends it
@@ -268,6 +292,16 @@ class Summary:
             buttons=tuple(buttons),
             warning=warning,
         )
+
+    def _alternative_to(self, span: Span) -> SettingState | None:
+        """The list that a scheduled one replaces, or the one that follows a temporary list."""
+        if not isinstance(span.state.given, list | tuple):  # for speed: there may be a thousand
+            return None
+        if span.start is None:
+            ends = {end.schedule_id: end for _value, end in self.details.state.running}
+            return ends[span.schedule_id].returns
+        earlier = [other for other in self.timeline.changes if (other.start or 0) < span.start]
+        return earlier[-1].state if earlier else None
 
     @property
     def switch(self) -> RowButton | None:
@@ -319,10 +353,10 @@ class Summary:
 
 def switch_off_label(setting: Setting[Any], state: SettingState) -> str:
     """The label of the switch-off button for a setting that is not a flag."""
-    return _("Give everybody %s") % brief(setting, state.value)
+    return _("Give everybody %s") % BRIEF.value(setting, state.value)
 
 
-def _progress(setting: Setting[Any], status: RolloutStatus) -> str:
+def _progress(setting: Setting[Any], status: RolloutStatus, wording: Wording) -> str:
     rollout = status.rollout
     value = state_in(status.name, rollout.value).value
     if rollout.is_paused:
@@ -334,8 +368,8 @@ def _progress(setting: Setting[Any], status: RolloutStatus) -> str:
     else:
         text = _("Rolling out %(value)s: %(who)s, step %(number)d of %(count)d")
     return text % {
-        "value": brief(setting, value),
-        "who": audiences([rollout.steps[rollout.step].condition]),
+        "value": wording.value(setting, value),
+        "who": audiences([rollout.steps[rollout.step].condition], describe=wording.describe),
         "number": rollout.step + 1,
         "count": len(rollout.steps),
     }

@@ -12,11 +12,12 @@ from django.utils.translation import gettext as _
 from ... import permissions
 from ...exceptions import InvalidCommandError
 from ...history.states import current_state
-from ...schema import brief, label_of
+from ...schema import label_of
 from ...writing.planning.plan import ChangePlan, plan_switch
 from ..base import PageAdmin
 from ..plan_review import PlanReview
 from ..problems import PageError, PageProblem, bad_request, message_of
+from ..wording import BRIEF
 from .details import named_setting
 from .summary import switch_off_label
 
@@ -36,7 +37,7 @@ class SwitchPage(PlanReview):
             state = current_state(self.name)
             button = switch_off_label(setting, state)
             text = _("Every visitor then gets %s. The conditions are kept until you resume them.")
-            self.lead = text % brief(setting, state.value)
+            self.lead = text % BRIEF.value(setting, state.value)
         title = f"{button}: {label_of(self.name)}"
         super().__init__(page, request, title, button, comment="", make_plan=self._switch)
 

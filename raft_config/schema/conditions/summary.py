@@ -10,7 +10,7 @@ from django.utils.translation import gettext as _
 from django.utils.translation import ngettext
 
 from ..wording import isolated
-from .conditional import Conditional, parse_condition
+from .conditional import Condition, Conditional, parse_condition
 from .localized import any_of, for_each, joined
 from .named_users import order_matters
 from .phrases import audience
@@ -19,30 +19,35 @@ MAX_NAMED: Final = 3
 MAX_BESIDE: Final = 26
 """The maximum length of a value that is shown next to others on one line."""
 
+Audience = Callable[[Condition], str]
+"""Says whom a condition is for, in words that can follow “for”."""
 
-def flag_summary(flag: Conditional) -> str:
+
+def flag_summary(flag: Conditional, describe: Audience = audience) -> str:
     cases = list(flag.cases)
     while cases and cases[-1][1] == flag.value:  # they make no difference
         cases.pop()
     if not cases:
         return _("On for everybody") if flag.value else _("Off for everybody")
     if order_matters(flag):
-        return capfirst(_in_order(flag, lambda is_on: _("on") if is_on else _("off")))
+        return capfirst(_in_order(flag, lambda is_on: _("on") if is_on else _("off"), describe))
     differing = [text for text, value in cases if value != flag.value]
     exceptions = [text for text, value in cases if value == flag.value]
     if flag.value:
-        line = _("On, except for %s") % audiences(differing, any_of)
+        line = _("On, except for %s") % audiences(differing, any_of, describe)
         with_exceptions = _("%(line)s, but on for %(who)s")
     else:
-        line = _("On for %s") % audiences(differing)
+        line = _("On for %s") % audiences(differing, describe=describe)
         with_exceptions = _("%(line)s, but not for %(who)s")
     if not exceptions:
         return line
-    who = audiences(exceptions, for_each if flag.value else any_of)
+    who = audiences(exceptions, for_each if flag.value else any_of, describe)
     return with_exceptions % {"line": line, "who": who}
 
 
-def cases_summary(conditional: Conditional, write: Callable[[Any], str]) -> str:
+def cases_summary(
+    conditional: Conditional, write: Callable[[Any], str], describe: Audience = audience
+) -> str:
     """Summarise a conditional value. With many or long values, only the base value is shown."""
     values = [conditional.value, *(value for _text, value in conditional.cases)]
     has_many = len(conditional.cases) > MAX_NAMED
@@ -52,34 +57,40 @@ def cases_summary(conditional: Conditional, write: Callable[[Any], str]) -> str:
             "%(value)s, and other values for %(who)s",
             len(conditional.cases),
         )
-        who = audiences([text for text, _value in conditional.cases])
+        who = audiences([text for text, _value in conditional.cases], describe=describe)
         return line % {"value": write(conditional.value), "who": who}
     if order_matters(conditional):
-        return _in_order(conditional, write)
-    cases = (
-        _("%(value)s for %(who)s") % {"value": write(value), "who": audiences([text])}
-        for text, value in conditional.cases
-    )
+        return _in_order(conditional, write, describe)
+    cases = (_case(text, write(value), describe) for text, value in conditional.cases)
     return _("%(cases)s, else %(value)s") % {
         "cases": ", ".join(cases),
         "value": write(conditional.value),
     }
 
 
-def _in_order(conditional: Conditional, write: Callable[[Any], str]) -> str:
+def _in_order(conditional: Conditional, write: Callable[[Any], str], describe: Audience) -> str:
     """Show which rule comes first: “on for Panel, else off for ada, else on”."""
     line = "…" if len(conditional.cases) > MAX_NAMED else write(conditional.value)
     for text, value in reversed(conditional.cases[:MAX_NAMED]):
-        case = _("%(value)s for %(who)s") % {"value": write(value), "who": audiences([text])}
+        case = _case(text, write(value), describe)
         line = _("%(cases)s, else %(value)s") % {"cases": case, "value": line}
     return line
 
 
-def audiences(conditions: Sequence[str], join: Callable[[Sequence[str]], str] = for_each) -> str:
+def _case(condition: str, value: str, describe: Audience) -> str:
+    who = audiences([condition], describe=describe)
+    return _("%(value)s for %(who)s") % {"value": value, "who": who}
+
+
+def audiences(
+    conditions: Sequence[str],
+    join: Callable[[Sequence[str]], str] = for_each,
+    describe: Audience = audience,
+) -> str:
     """Who the first few conditions are for, and how many more there are. It follows “for”."""
     named = []
     for text in conditions[:MAX_NAMED]:
-        who = audience(parse_condition(text))
+        who = describe(parse_condition(text))
         named.append(isolated(who))
     if more := len(conditions[MAX_NAMED:]):
         named.append(ngettext("%(more)d more", "%(more)d more", more) % {"more": more})

@@ -22,6 +22,7 @@ from ...conf.isolation import wants_hints
 from ...conf.loader import site_languages
 from ...core.state import PROTOCOL_VERSION
 from ...exceptions import RaftConfigError
+from ...history.timeline_text import PLAIN, Wording
 from ...live.attribute_checks import attribute_names
 from ...live.attributes import ATTRIBUTES, user_model
 from ...live.cache import latest
@@ -47,7 +48,7 @@ from ...schema.conditions.operators import (
     operators_of,
 )
 from ...schema.text import parse_decimal
-from .accounts import all_groups
+from .accounts import all_groups, existing_names
 from .type_warnings import type_warnings
 from .unknown_names import KnownValues, did_you_mean, is_among, look_up, unknown_warnings
 
@@ -106,7 +107,7 @@ def _choices(name: str) -> dict[str, str]:
     return {known_name: known_name for known_name in sorted(names)}
 
 
-def warnings_about(value: Any, reader: Any = None) -> list[str]:
+def warnings_about(value: Any, reader: Any = None, wording: Wording = PLAIN) -> list[str]:
     """Return a warning for each part of a condition that is probably a mistake.
 
     A warning that a user does not exist is given only if `reader` may see users, or is None.
@@ -123,7 +124,7 @@ def warnings_about(value: Any, reader: Any = None) -> list[str]:
         return []
     segments = visible_segments(reader)
     about_operands = (
-        text for clause in clauses for text in _operand_warnings(clause, known, segments)
+        text for clause in clauses for text in _operand_warnings(clause, known, segments, wording)
     )
     warnings = _first_warnings(chain(about_operands, about_attributes))
     if _names_in(clauses, "user"):
@@ -165,7 +166,9 @@ def unchecked_warnings(attribute: str, reader: Any) -> list[str]:
     return [_("The usernames were not checked, because you may not view users.")]
 
 
-def warnings_about_items(attribute: str, items: Sequence[str], reader: Any = None) -> list[str]:
+def warnings_about_items(
+    attribute: str, items: Sequence[str], reader: Any = None, wording: Wording = PLAIN
+) -> list[str]:
     """Warn of the items of a named list that are not known values of the attribute."""
     try:
         known = _known_values([Clause(attribute, "is one of", tuple(items))], reader)
@@ -175,7 +178,17 @@ def warnings_about_items(attribute: str, items: Sequence[str], reader: Any = Non
         return unchecked_warnings(attribute, reader) if items else []
     values = known[attribute]
     unknown = [item for item in items if not is_among(attribute, item, values.choices)]
-    return unknown_warnings(attribute, unknown, values)
+    return unknown_warnings(attribute, unknown, values, wording)
+
+
+def has_unknown_item(attribute: str, items: Sequence[str], reader: Any) -> bool:
+    """Whether `warnings_about_items` would warn. This does not guess what a username has meant."""
+    if attribute != "user" or not accounts_for(reader).lists:
+        return bool(warnings_about_items(attribute, items, reader))
+    try:
+        return not existing_names("user", items, reader).issuperset(items)
+    except DatabaseError:  # the write itself reports it
+        return False
 
 
 def _first_warnings(warnings: Iterator[str]) -> list[str]:
@@ -217,13 +230,15 @@ def _names_in(clauses: Iterable[Clause], attribute: str) -> list[str]:
     return names
 
 
-def warnings_about_steps(steps: Iterable[tuple[str, str]], reader: Any = None) -> list[str]:
+def warnings_about_steps(
+    steps: Iterable[tuple[str, str]], reader: Any = None, wording: Wording = PLAIN
+) -> list[str]:
     """The warnings for the steps of a roll-out, each a condition and its duration."""
-    return warnings_about(Conditional(None, list(steps)), reader)
+    return warnings_about(Conditional(None, list(steps)), reader, wording)
 
 
 def _operand_warnings(
-    clause: Clause, known: Mapping[str, KnownValues], segments: Sequence[str]
+    clause: Clause, known: Mapping[str, KnownValues], segments: Sequence[str], wording: Wording
 ) -> Iterator[str]:
     values = known.get(clause.attribute)
     choices = values.choices if values else {}
@@ -247,7 +262,7 @@ def _operand_warnings(
             break
         unknown.append(operand)
     if values and clause.operator in EQUALITIES:
-        yield from unknown_warnings(clause.attribute, unknown, values)
+        yield from unknown_warnings(clause.attribute, unknown, values, wording)
     if literal_warning:
         yield literal_warning
 

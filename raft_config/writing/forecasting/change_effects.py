@@ -247,7 +247,7 @@ class _Change:
         return Consequence(kind, self.name, text % {"name": self.wording.name(self.name), **facts})
 
     def _span_consequence(self, kind: ConsequenceKind, text: str, span: Span) -> Consequence:
-        value = self.wording.in_sentence(span.state)
+        value = self.wording.in_sentence(span.state, beside=self.after)
         at = self.wording.time(span.start or 0)
         consequence = self._consequence(kind, text, value=value, at=at)
         return replace(
@@ -382,11 +382,12 @@ class _Change:
         rollout = self.after.rollout
         if rollout and not is_rule_edit(self.before, self.after):
             steps = [(step.condition, step.duration) for step in rollout.steps[rollout.step :]]
-            warnings = warnings_about_steps(steps, reader)
+            warnings = warnings_about_steps(steps, reader, self.wording)
         else:
-            warnings = warnings_about(self.after.conditional, reader)
-        warnings += new_use_warnings(self.replaced, self.after, self.command.values, reader)
-        warnings += still_listed_warnings(self.replaced, self.after, self.command.values, reader)
+            warnings = warnings_about(self.after.conditional, reader, self.wording)
+        changed = self.command.values
+        warnings += new_use_warnings(self.replaced, self.after, changed, reader, self.wording)
+        warnings += still_listed_warnings(self.replaced, self.after, changed, reader)
         for warning in warnings:
             yield Consequence(ConsequenceKind.DOUBTFUL_CONDITION, self.name, warning)
 

@@ -20,7 +20,7 @@ from ...schema.conditions.phrases import short_list
 from ...schema.conditions.segments import NamedList
 from ...schema.list_changes import ListChange
 from ...schema.strict_json import is_flat
-from .advice import unchecked_warnings, warnings_about_items
+from .advice import has_unknown_item, unchecked_warnings, warnings_about_items
 from .consequences import Consequence, ConsequenceKind
 from .doubtful_items import doubts_about
 from .trial import Present
@@ -49,7 +49,7 @@ def list_consequences(
         yield Consequence(ConsequenceKind.DEPENDENTS, name, text % facts)
     added = NamedList(change.added).texts
     for attribute in sorted({use.attribute for use in uses if use.segment == name}):
-        for warning in warnings_about_items(attribute, added, reader):
+        for warning in warnings_about_items(attribute, added, reader, wording):
             yield Consequence(ConsequenceKind.DOUBTFUL_ITEM, name, warning)
     if wants_hints():
         for warning in doubts_about(wording.name(name), added):
@@ -127,7 +127,7 @@ def uses_with(new_texts: Mapping[str, str], present: Present) -> list[SegmentUse
 
 
 def new_use_warnings(
-    before: SettingState, after: SettingState, changed: Iterable[str], reader: Any
+    before: SettingState, after: SettingState, changed: Iterable[str], reader: Any, wording: Wording
 ) -> Iterator[str]:
     """Check each list that the rules begin to name, unless it is among the `changed` settings.
 
@@ -141,9 +141,11 @@ def new_use_warnings(
             yield _("The list %s is empty so far.") % use.segment
         elif unchecked := unchecked_warnings(use.attribute, reader):
             yield from unchecked
-        elif warnings_about_items(use.attribute, named_list.texts, reader):
-            if use.attribute != "user" or accounts_for(reader).is_complete:
+        elif has_unknown_item(use.attribute, named_list.texts, reader):
+            if use.attribute == "user" and not accounts_for(reader).is_complete:
+                text = _("Not every item of %(list)s is among the users that you may view.")
+            elif wording.names_node():
                 text = _("Not every item of %(list)s is a known %(attribute)s on this node.")
             else:
-                text = _("Not every item of %(list)s is among the users that you may view.")
+                text = _("Not every item of %(list)s is a known %(attribute)s.")
             yield text % {"list": use.segment, "attribute": use.attribute}

@@ -11,6 +11,7 @@ from django.conf.locale import LANG_INFO
 from django.utils.formats import number_format
 from django.utils.translation import gettext as _
 
+from ...history.timeline_text import Wording
 from ...live.visible_accounts import accounts_for
 from ...schema import shorten
 from ...schema.conditions.conditional import EXACT
@@ -82,31 +83,39 @@ def is_among(attribute: str, operand: str, choices: Mapping[str, str]) -> bool:
     return operand.casefold() in codes
 
 
-def unknown_warnings(attribute: str, unknown: Sequence[str], values: KnownValues) -> list[str]:
+def unknown_warnings(
+    attribute: str, unknown: Sequence[str], values: KnownValues, wording: Wording
+) -> list[str]:
     """A warning for each of a few unknown values, or one for all of them."""
     distinct = list(dict.fromkeys(unknown))
     if len(distinct) > MAX_SINGLE_WARNINGS:
-        return [_warning_about_many(attribute, distinct, values)]
-    return [_warning_about_one(attribute, operand, values) for operand in distinct]
+        return [_warning_about_many(attribute, distinct, values, wording)]
+    return [_warning_about_one(attribute, operand, values, wording) for operand in distinct]
 
 
-def _warning_about_one(attribute: str, operand: str, values: KnownValues) -> str:
-    if values.is_complete:
+def _warning_about_one(attribute: str, operand: str, values: KnownValues, wording: Wording) -> str:
+    if not values.is_complete:
+        text = _("“%(text)s” was not checked, because it is not among the users that you may view.")
+    elif wording.names_node():
         text = _("“%(text)s” is not a known %(attribute)s on this node.")
     else:
-        text = _("“%(text)s” was not checked, because it is not among the users that you may view.")
+        text = _("“%(text)s” is not a known %(attribute)s.")
     text %= {"text": shorten(operand, MAX_CHARACTERS), "attribute": attribute}
     return text + did_you_mean(_correction(attribute, operand, values))
 
 
-def _warning_about_many(attribute: str, unknown: Sequence[str], values: KnownValues) -> str:
-    if values.is_complete:
-        text = _("%(count)s values are not a known %(attribute)s on this node: %(names)s.")
-    else:
+def _warning_about_many(
+    attribute: str, unknown: Sequence[str], values: KnownValues, wording: Wording
+) -> str:
+    if not values.is_complete:
         text = _(
             "%(count)s names were not checked, because they are not among the users that you may "
             "view: %(names)s."
         )
+    elif wording.names_node():
+        text = _("%(count)s values are not a known %(attribute)s on this node: %(names)s.")
+    else:
+        text = _("%(count)s values are not a known %(attribute)s: %(names)s.")
     count = number_format(len(unknown), force_grouping=True)
     sentences = [text % {"count": count, "attribute": attribute, "names": _listed(unknown)}]
     if attribute in EXACT:

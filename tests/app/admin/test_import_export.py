@@ -95,7 +95,7 @@ def test_import_touches_only_what_one_may_change(staff, elsewhere, update_raft_c
         "KEY : You may not change it.",
         "LIMIT : You may not change it.",
         "LOOSE : There is no such setting.",
-        "PINNED : An environment variable of this node sets it.",
+        "PINNED : An environment variable sets it.",
     ):
         assert line in answers[0]
     changer.send_again(pages[0], status=302)

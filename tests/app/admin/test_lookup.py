@@ -63,7 +63,7 @@ def test_page_has_each_setting_with_rules_a_rollout_or_a_switch_off(editor):
     assert (
         "Reason OPEN off Switched off for everybody LIMIT 0 Condition “group is Testers” "
         "staff: it does not hold for gerd "
-        "LOOSE 1 No condition holds staff: it does not hold for gerd Each setting"
+        "LOOSE 1 staff: it does not hold for gerd Each setting"
     ) in text_of(ask(editor))
     assert config.meta.index == index
 
@@ -135,7 +135,7 @@ def test_500_flags_take_six_queries_and_one_for_the_groups(editor, update_raft_c
     [
         ({"language is en": 1}, "", "add language=… to find out Cannot tell: 1 if"),
         ({"language is en": 1}, "language=", "add language=… to"),
-        ({"language is en": 1}, "language=de", "10 No condition holds"),
+        ({"language is en": 1}, "language=de", "10 language is en: the language is de"),
         ({"stop is Bern": 1, "language is en": 2}, "", "add language=…, stop=… to"),
         ({"language is en and staff": 1, "stop is Bern": 2}, "", "add stop=… to"),
         ({"stop is Bern": 1, "authenticated": 2, "language is en": 3}, "", "add stop=… to"),
@@ -254,7 +254,7 @@ def test_long_list_does_not_bury_the_reason(editor, user):
     names = ", ".join(CUSTOMERS)
     config.LIMIT = Conditional(10, {f"user is {names}": 1, f"user is {names}, gerd": 2})
     short = "user is customer0, customer1, customer2, … (41 in all)"
-    reason = f"condition “{short}”" if user == "gerd" else "no condition holds"
+    reason = f"condition “{short}”" if user == "gerd" else ""
     answer = editor.send(LIMIT, 200, user=user, _edit="try").context["answer"]
     assert answer.reason == reason
     assert rows(editor, user)["LIMIT"].reason == reason.replace(short, "one of 41 named users")

@@ -213,7 +213,7 @@ def test_timeline_does_not_mistake_the_end_of_an_interruption_for_its_own(editor
 
 def test_step_for_a_group_that_does_not_exist_gets_a_warning(editor):
     response = editor.send(PAGE, 200, value="20", **{"if-0": "group is tsetrs"})
-    assert "“tsetrs” is not a known group on this node." in text_of(response)
+    assert "“tsetrs” is not a known group." in text_of(response)
 
 
 def test_viewer_sees_the_timeline_but_cannot_change_it(editor, staff):

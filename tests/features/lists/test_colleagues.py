@@ -124,7 +124,7 @@ def test_third_edit_is_not_overwritten_by_both(editor):
 
 
 @pytest.mark.parametrize(
-    ("theirs", "kept"), [(["ann", "ben"], ["ann", "ben", "ada", "cyd"]), ([], ["ada"])]
+    ("theirs", "kept"), [(["ann", "ben"], ["ann", "ben", "ada", "cyd"]), ([], ["ada", "cyd"])]
 )
 def test_second_conflict_is_compared_with_the_value_that_was_edited(editor, theirs, kept):
     config.BETA = ["ann"]
@@ -133,7 +133,7 @@ def test_second_conflict_is_compared_with_the_value_that_was_edited(editor, thei
     conflict = editor.post(page("BETA"), changed(form, value__BETA="ann\ncyd"), 409)
     config.add_items("BETA", "ada")
     conflict = editor.send_again(conflict, 409, choice__BETA="mine")
-    editor.send_again(conflict, 302 if theirs else 409, choice__BETA="both")
+    editor.send_again(conflict, choice__BETA="both")
     assert config["BETA"] == kept
 
 
@@ -359,11 +359,16 @@ def test_request_for_later_is_not_compared_with_the_value_of_its_day(deploy, edi
     assert differences_when_filed(for_later) == []
 
 
-def test_preview_of_a_list_names_its_flags(editor):
+@pytest.mark.parametrize(
+    ("url", "button", "names_flags"),
+    [(LIST, "_effect", True), (page("BETA"), "_preview", True), (page("BETA"), "_effect", False)],
+)
+def test_preview_names_the_flags_unless_the_page_has_used_by(editor, url, button, names_flags):
     config.CHAT = on_for("user listed in BETA")
-    form = changed(editor.form(page("BETA")), value__BETA="ann")
-    preview = editor.post(page("BETA"), form | {"_effect": "1"}, 200)
-    assert "This also changes who gets what in CHAT" in preview.text
+    form = changed(editor.form(url), value__BETA="ann")
+    preview = editor.post(url, form | {button: "1"}, 200)
+    assert "ann" in preview.text
+    assert ("This also changes who gets what in CHAT" in preview.text) == names_flags
 
 
 def test_unreadable_list_of_a_colleague_is_not_merged(deploy, editor):
@@ -426,4 +431,4 @@ def test_review_of_400_names_marks_only_who_leaves_and_who_joins(editor, name):
         marked = " ".join(re.findall(rf"<{tag}\b.*?</{tag}>", review.text, re.DOTALL))
         assert set(re.findall(r"\w+@example.org", marked)) == {address}
     if name == "BETA":
-        assert f"BETA Added: {new[-1]}. Removed: {old[5]}." in text_of(review)
+        assert f"400 items Removed: {old[5]} 400 items Added: {new[-1]}" in text_of(review)

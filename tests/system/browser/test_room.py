@@ -1,10 +1,10 @@
-"""How much of the screen the list gives to its inputs, and to the bar with Save."""
+"""How much of the screen a page gives to its inputs, and to the bar with Save."""
 
 from __future__ import annotations
 
 import pytest
 
-from raft_config import config
+from raft_config import Conditional, Setting, config
 
 from .test_admin import LIST
 from .test_inputs import declare, site, visit  # noqa: F401 - fixtures
@@ -12,6 +12,7 @@ from .test_inputs import declare, site, visit  # noqa: F401 - fixtures
 # ruff: noqa: F811 - the fixtures are arguments
 
 PHONE = {"width": 375, "height": 667}
+LAPTOP = {"width": 1366, "height": 768}
 
 
 @pytest.mark.parametrize("language", ["en", "de"])
@@ -42,3 +43,21 @@ def test_text_input_uses_the_width_of_its_column(visit):
     assert field.is_visible()
     assert field.evaluate("field => field.scrollWidth <= field.clientWidth")
     assert field.bounding_box()["width"] > 500
+
+
+def test_long_list_leaves_save_in_view_and_its_review_fits_on_a_laptop(visit, declare, axe):
+    declare(BETA=Setting([], "Our testers", type=list[str], segment=True), CHAT=Setting(False))
+    names = [f"customer{number}@example.org" for number in range(400)]
+    config.update({"BETA": names[:200], "CHAT": Conditional(False, {"site listed in BETA": True})})
+    ada = visit(viewport=LAPTOP)
+    ada.goto(LIST)
+    assert axe(ada, "#row-CHAT") == []
+    ada.page.locator("#row-CHAT").get_by_role("link", name="BETA").click()
+    ada.page.fill("[name=value-BETA]", "\n".join(names[100:]))
+    ada.page.locator(".raft-effect").get_by_text("200 in all").wait_for()
+    save = ada.page.locator("[name=_save]").bounding_box()
+    assert save["y"] + save["height"] <= LAPTOP["height"]
+    ada.page.click("[name=_preview]")
+    table = ada.page.locator(".raft-steps")
+    assert table.bounding_box()["height"] < LAPTOP["height"] / 2
+    assert axe(ada, ".raft-steps") == []

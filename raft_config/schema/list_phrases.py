@@ -1,0 +1,52 @@
+"""Says within a sentence how a list differs from another: “with ada and without bob”."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from functools import partial
+from typing import Any, Final
+
+from django.utils.formats import number_format
+from django.utils.translation import gettext as _
+
+from .conditions.localized import all_of
+from .formatting import display
+from .list_changes import ListChange
+from .setting import Setting
+from .shortening import shorten
+from .wording import isolated
+
+MAX_NAMED: Final = 3
+"""How many items stand for a list that does not fit."""
+MAX_CHARACTERS: Final = 60
+"""How much room the gained items get in `difference_in_words`, and likewise the lost ones."""
+
+
+def few_items(items: Sequence[Any], write: Callable[[Sequence[Any]], str], length: int) -> str:
+    """All items if they fit into `length` characters; else the first few, and their count."""
+    if len(items) <= length and len(whole := write(items)) <= length:
+        return shorten(whole, length)
+    named = items[:MAX_NAMED]
+    while len(named) > 1 and len(write(named)) > length:
+        named = named[:-1]
+    text = shorten(write(named), length)
+    if len(named) == len(items):
+        return text
+    count = _("(%s in all)") % number_format(len(items), force_grouping=True)
+    return f"{text}, … {count}"
+
+
+def difference_in_words(setting: Setting[Any], change: ListChange) -> str:
+    """What tells the new list from the old one. They must differ."""
+
+    def named(items: Sequence[Any]) -> str:
+        return isolated(few_items(items, partial(display, setting), MAX_CHARACTERS))
+
+    phrases = []
+    if added := change.added:
+        phrases.append(_("with %s") % named(added))
+    if removed := change.removed:
+        phrases.append(_("without %s") % named(removed))
+    if phrases:
+        return all_of(phrases)
+    return _("in another order") if change.is_only_reordered else _("only duplicates differ")
