@@ -7,7 +7,7 @@ import subprocess
 import sys
 
 MEASUREMENTS = (
-    *("read", "conditions", "named_lists", "page --rounds 50 --requests 10"),
+    *("read", "conditions", "named_lists", "long_lists", "page --rounds 50 --requests 10"),
     *("writes --rounds 8", "beside --rounds 3", "one_node"),
     *("request --rounds 50", "start --starts 9", "admin --saves 5", "reach --changes 9"),
     *("beside.engine --rounds 2", "many_settings --repeat 3"),

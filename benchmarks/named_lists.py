@@ -1,7 +1,8 @@
 """What a list of 50,000 ids costs: named by a rule, pasted into it, and tested by the project.
 
-The three are measured in turn, in one process. Times are processor time, and ratios are to the
-pasted list. The last line counts the log entries for 60 names from 20 threads.
+All are measured in turn, in one process. Times are processor time, and ratios are to the
+pasted list. django-waffle has the same customers as the users of its flag, with its cache in memory.
+The last line counts the log entries for 60 names from 20 threads.
 """
 
 from __future__ import annotations
@@ -29,6 +30,7 @@ from .read import nanoseconds
 IDS = list(range(100_000, 150_000))
 CUSTOMER = IDS[len(IDS) // 2]
 PASTED = "pasted into the rule"
+WAFFLE = "waffle, with users"
 RULES = {
     PASTED: f"org is one of {', '.join(map(str, IDS))}",
     "a named list": "org listed in BETA",
@@ -41,13 +43,16 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=5)
     options = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="raft-config-bench-") as folder:
-        set_up(Path(folder), {})
+        set_up(Path(folder), {}, apps=["waffle"])
+        waffle_flag = create_waffle_flag()
         times: dict[str, dict[str, list[float]]] = defaultdict(lambda: defaultdict(list))
         for _ in range(options.rounds):
             for way in RULES:
                 with site(folder, way):
                     for action, duration in measure(way).items():
                         times[action][way].append(duration)
+            for action, duration in measure_waffle(waffle_flag).items():
+                times[action][WAFFLE].append(duration)
         for action, by_way in times.items():
             print_rows(action, by_way)
         with site(folder, PASTED):
@@ -94,6 +99,42 @@ def measure(way: str) -> dict[str, float]:
         "a visitor's first read": nanoseconds(timer(read)),
         "an unrelated change, and a read": nanoseconds(timer(change_and_read)),
         "adding one id": timer(add).timeit(1) * 1e9,
+        "the first read after that": timer(read).timeit(1) * 1e9,
+    }
+
+
+def create_waffle_flag() -> Any:
+    from django.contrib.auth.models import User  # noqa: PLC0415 - Django is set up by now
+    from waffle import get_waffle_flag_model  # noqa: PLC0415
+
+    User.objects.bulk_create(User(pk=pk, username=str(pk)) for pk in (1, *IDS))
+    flag = get_waffle_flag_model().objects.create(name="FLAG")
+    members = flag.users.through
+    members.objects.bulk_create(members(flag=flag, user_id=pk) for pk in IDS)
+    return flag
+
+
+def measure_waffle(flag: Any) -> dict[str, float]:
+    """Like `measure`. An addition empties its cache, which the next read has to fill."""
+    from django.contrib.auth.models import User  # noqa: PLC0415 - Django is set up by now
+    from django.http import HttpRequest  # noqa: PLC0415
+    from waffle import flag_is_active  # noqa: PLC0415
+
+    customer = User.objects.get(pk=CUSTOMER)
+
+    def read() -> None:
+        request = HttpRequest()
+        request.user = customer
+        if not flag_is_active(request, "FLAG"):
+            raise RuntimeError("The customer does not have waffle's flag.")
+
+    flag.users.remove(1)
+    read()
+    timer = partial(timeit.Timer, timer=time.process_time)
+    return {
+        "a visitor's first read": nanoseconds(timer(read)),
+        "adding one id": timer(partial(flag.users.add, 1)).timeit(1) * 1e9,
+        "the first read after that": timer(read).timeit(1) * 1e9,
     }
 
 

@@ -16,6 +16,8 @@ SHORT_RUNS = (
     "catch_up --log 100 --settings 100",
     "conditions --rounds 1",
     "growth --log 100 --settings 100 --voters 3 --learners 1 --sites list --nodes 1 --changes 400",
+    "long_lists --rounds 1 --length 100",
+    "named_lists --rounds 1",
     "one_node --rounds 2 --writes 2",
     "page --rounds 1 --requests 2",
     "regions",
