@@ -1,8 +1,8 @@
 """What a list of 50,000 ids costs: named by a rule, pasted into it, and tested by the project.
 
 All are measured in turn, in one process. Times are processor time, and ratios are to the
-pasted list. django-waffle has the same customers as the users of its flag, with its cache in memory.
-The last line counts the log entries for 60 names from 20 threads.
+pasted list. django-waffle has the same customers as the users of its flag, and its cache in
+memory. The last line counts the log entries for 60 names from 20 threads.
 """
 
 from __future__ import annotations

@@ -57,7 +57,7 @@ class UnreadableValue:
 def is_flat(items: Iterable[object]) -> bool:
     """Whether all items are ordinary strings or integers, as in a long list of names or ids.
 
-    Such items need no conversion, and this test is ten times as fast as a visit of each.
+    Such items need no conversion, and this test is far faster than a visit of each.
     """
     return {int, str}.issuperset(map(type, items))
 

@@ -153,7 +153,8 @@ class EditorForm(WhenForm):
         yours = self.typed_values().get(name)
         merged = with_both_additions(before.given, theirs.given, yours)
         has_reset = self.seen[name].index == 0 or self.cleaned_data.get(RESET + name)
-        if merged is None and self.settings[name].segment and not has_reset:
+        is_named_list = self.settings[name].segment and isinstance(yours, list)
+        if merged is None and is_named_list and not has_reset:
             # Typed items may have another form than stored ones, such as another time zone.
             as_stored = state_in(name, text_to_show(name, yours)).given
             merged = with_both_edits(before.given, theirs.given, as_stored)

@@ -298,8 +298,8 @@ class Summary:
         if not isinstance(span.state.given, list | tuple):  # for speed: there may be a thousand
             return None
         if span.start is None:
-            ends = {end.schedule_id: end for _value, end in self.details.state.running}
-            return ends[span.schedule_id].returns
+            returning = {end.schedule_id: end.returns for _value, end in self.details.state.running}
+            return returning.get(span.schedule_id)
         earlier = [other for other in self.timeline.changes if (other.start or 0) < span.start]
         return earlier[-1].state if earlier else None
 

@@ -248,6 +248,12 @@ def test_both_is_not_offered_for_my_reset(editor):
     assert BOTH not in response.text
 
 
+def test_invalid_input_is_not_merged_as_an_empty_list(editor):
+    response = conflict(editor, lambda: config.set("BETA", NAMES[1:]))
+    assert BOTH in response.text
+    assert BOTH not in editor.send_again(response, 409, value__BETA='"not closed').text
+
+
 def test_both_is_not_offered_after_a_removal_from_an_ordinary_list(editor):
     config.IDS = [1, 2]
     form = changed(editor.form(page("IDS")), value__IDS="1\n2\n3")
