@@ -40,29 +40,20 @@ class KnownValues:
 
 def look_up(attribute: str, names: Sequence[str], reader: Any) -> KnownValues:
     """Find out which of these users or groups exist, and what the others may have meant."""
-    existing = existing_names(attribute, names, reader)
-    unknown = [name for name in names if name not in existing]
-    corrections = _intended_names(attribute, unknown, existing, reader) if unknown else {}
-    is_complete = attribute != "user" or accounts_for(reader).is_complete
-    return KnownValues({name: name for name in existing}, corrections, is_complete)
-
-
-def _intended_names(
-    attribute: str, unknown: Sequence[str], existing: set[str], reader: Any
-) -> dict[str, str]:
-    spellings = (spelling for name in unknown for spelling in _spellings(name))
-    similar = existing | existing_names(attribute, spellings, reader)
-    ignoring_case = {name.casefold(): name for name in sorted(similar)}
+    spellings = (spelling for name in names for spelling in _spellings(name))
+    existing = existing_names(attribute, spellings, reader)
+    ignoring_case = {name.casefold(): name for name in sorted(existing)}
     corrections = {}
     mistyped = []
-    for name in dict.fromkeys(unknown):
+    for name in dict.fromkeys(names):
         if name.casefold() in ignoring_case:
             corrections[name] = ignoring_case[name.casefold()]
         else:
             mistyped.append(name)
     for name in mistyped[-MAX_GUESSES:]:  # new names are usually at the end
         corrections[name] = intended_name(attribute, name, reader)
-    return corrections
+    is_complete = attribute != "user" or accounts_for(reader).is_complete
+    return KnownValues({name: name for name in existing}, corrections, is_complete)
 
 
 def _spellings(name: str) -> set[str]:
