@@ -10,9 +10,9 @@ through `written_text` and the style's `write`, which mask what must not be show
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
+from functools import partial
 from itertools import groupby
 from typing import Any, ClassVar, Final, NamedTuple
 
@@ -28,7 +28,18 @@ from ..schema.conditions import Clause, Condition
 from ..schema.conditions.conditional import quoted_operand
 from ..schema.conditions.phrases import audience, phrase, quoted_if_word, short_list
 from ..schema.differences import NEW, OLD, SAME, Part, Splitter, difference, shortened, words_in
-from .comparison import MAX_SHORT, DisplayValue, Side, edited_rules, side_of, splitter_for
+from ..schema.formatting import counted
+from ..schema.list_changes import ListChange
+from ..schema.list_phrases import few_items
+from .comparison import (
+    MAX_SHORT,
+    DisplayValue,
+    Side,
+    WriteValue,
+    edited_rules,
+    side_of,
+    splitter_for,
+)
 
 MAX_EDITED_LIST: Final = 36
 """How many characters of an edited list are enough to tell which list it is: one UUID."""
@@ -51,8 +62,12 @@ class Style:
     max_clauses: int = 10
     arrow: str = "→"
     marks_defaults: bool = True
+    read_side: Callable[[str, str | None, WriteValue], Side] = side_of
+    """A page with consecutive changes passes a function that decodes each version only once."""
     quotes_words: ClassVar[bool] = True
     """Whether added and removed names need quotes, because `mark` does not set them apart."""
+    compares_members: ClassVar[bool] = False
+    """Whether a list's duplicates and order are told apart from who joins it or leaves it."""
 
     def fill(self, template: str, **facts: str) -> str:
         return template % facts
@@ -186,7 +201,7 @@ class _Summarizer:
         yield _Statement(template, {"value": self.style.value(new.text)})
 
     def _side(self, text: str | None) -> Side:
-        return side_of(self.after.name, text, self.style.write)
+        return self.style.read_side(self.after.name, text, self.style.write)
 
     def _describe_switch(self) -> Iterator[_Statement]:
         if self.before.is_off != self.after.is_off:
@@ -287,13 +302,11 @@ class _Summarizer:
         return _Statement(f"{statement.template} %(remark)s", {**statement.facts, "remark": remark})
 
     def _list_change(self, old: Sequence[str], new: Sequence[str]) -> str:
-        # A name that was listed twice, and is now listed once, has not been removed.
-        old_names = list(dict.fromkeys(old))
-        new_names = list(dict.fromkeys(new))
+        change = ListChange(old, new)
         width = self.style.width
         write = quoted_if_word if self.style.quotes_words else quoted_operand
         changes = []
-        for template, kind, names in _added_and_removed(old_names, new_names):
+        for template, kind, names in _added_and_removed(change.added, change.removed):
             listed = short_list(names, width, max_named=width, write=write)
             changes.append(self.style.fill(template, what=self.style.mark(listed, kind)))
         if not changes:
@@ -332,7 +345,7 @@ class _Summarizer:
     def _describe_replacement(self, old: DisplayValue, new: DisplayValue) -> Iterator[_Statement]:
         """Describe a replaced value: both values in full if they are short, else the difference."""
         by_item: list[_Statement] = []
-        if old.is_long or new.is_long:
+        if self._is_named_list_for_editors or old.is_long or new.is_long:
             by_item = list(self._describe_items(old, new))
         if by_item:
             yield from by_item
@@ -348,20 +361,51 @@ class _Summarizer:
         if new.is_default:
             yield from self._back_to_default()
 
+    @property
+    def _is_named_list_for_editors(self) -> bool:
+        setting = self.after.setting
+        return self.style.compares_members and setting is not None and setting.segment
+
     def _describe_items(self, old: DisplayValue, new: DisplayValue) -> Iterator[_Statement]:
         """Describe the items added to or removed from a list.
 
-        Yield nothing if the values are not lists, or if only the order differs.
+        Yield nothing if the values are not lists, or if the style has no words for their order.
         """
         setting = self.after.setting
         if setting is None or old.items is None or new.items is None:
             return
-        for template, kind, items in _added_and_removed(old.items, new.items):
+        change = ListChange(old.items, new.items)
+        if self.style.compares_members:
+            if change.is_only_reordered:
+                yield from self._describe_order(setting, old, new)
+            yield from self._describe_members(setting, change)
+            return
+        for template, kind, items in _added_and_removed(change.inserted, change.deleted):
             # Further items would be truncated anyway.
             written = self._write_items(setting, items[: self.style.width])
             yield _Statement(template, {"what": self.style.value(written, kind)})
 
-    def _write_items(self, setting: Setting[Any], items: list[Any]) -> str:
+    def _describe_order(
+        self, setting: Setting[Any], old: DisplayValue, new: DisplayValue
+    ) -> Iterator[_Statement]:
+        """A list such as a menu also shows its positions, if it is short enough."""
+        yield _Statement(_("changed only the order"))
+        if not (setting.segment or counted(setting, new.items, self.style.width)):
+            change = self._format_difference(old.text, new.text, new.splitter)
+            yield _Statement("%(change)s", {"change": change})
+
+    def _describe_members(self, setting: Setting[Any], change: ListChange) -> Iterator[_Statement]:
+        groups = [
+            *_added_and_removed(change.added, change.removed),
+            (_("added a duplicate of %(what)s"), SAME, change.added_duplicates),
+            (_("removed a duplicate of %(what)s"), SAME, change.removed_duplicates),
+        ]
+        for template, kind, items in groups:
+            if items:
+                written = few_items(items, partial(self._write_items, setting), self.style.width)
+                yield _Statement(template, {"what": self.style.mark(written, kind)})
+
+    def _write_items(self, setting: Setting[Any], items: Sequence[Any]) -> str:
         written = self.style.write(setting, items)
         texts = [str(item) for item in items]
         are_bare = written == ", ".join(texts)  # not masked, quoted, labelled or written as JSON
@@ -394,12 +438,12 @@ def _is_list_edit(old: Clause, new: Clause) -> bool:
 
 
 def _added_and_removed(
-    old: Sequence[Any], new: Sequence[Any]
+    added: list[Any], removed: list[Any]
 ) -> Iterator[tuple[str, str, list[Any]]]:
     """Yield a template, a kind of mark and the items: for the added ones, then the removed ones."""
-    if added := _without(new, old):
+    if added:
         yield _("added %(what)s"), NEW, added
-    if removed := _without(old, new):
+    if removed:
         yield _("removed %(what)s"), OLD, removed
 
 
@@ -415,15 +459,3 @@ def _long_difference(old: str, new: str, split: Splitter) -> list[Part]:
         return []
     parts = difference(old, new, split)
     return parts if any(part.kind == SAME for part in parts) else []
-
-
-def _without(items: Sequence[Any], others: Sequence[Any]) -> list[Any]:
-    """Return `items` minus `others`. Each of `others` removes at most one equal item."""
-    counts = dict(Counter(map(repr, others)))  # because True == 1
-    remaining = []
-    for item, key in zip(items, map(repr, items), strict=True):
-        if counts.get(key):
-            counts[key] -= 1
-        else:
-            remaining.append(item)
-    return remaining

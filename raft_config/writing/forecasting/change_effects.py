@@ -51,6 +51,7 @@ from .rule_warnings import (
     who_keeps_new_value,
 )
 from .segment_effects import (
+    change_between,
     dependent_warnings,
     list_consequences,
     new_use_warnings,
@@ -246,7 +247,7 @@ class _Change:
         return Consequence(kind, self.name, text % {"name": self.wording.name(self.name), **facts})
 
     def _span_consequence(self, kind: ConsequenceKind, text: str, span: Span) -> Consequence:
-        value = self.wording.in_sentence(span.state)
+        value = self.wording.in_sentence(span.state, beside=self.after)
         at = self.wording.time(span.start or 0)
         consequence = self._consequence(kind, text, value=value, at=at)
         return replace(
@@ -381,11 +382,12 @@ class _Change:
         rollout = self.after.rollout
         if rollout and not is_rule_edit(self.before, self.after):
             steps = [(step.condition, step.duration) for step in rollout.steps[rollout.step :]]
-            warnings = warnings_about_steps(steps, reader)
+            warnings = warnings_about_steps(steps, reader, self.wording)
         else:
-            warnings = warnings_about(self.after.conditional, reader)
-        warnings += new_use_warnings(self.replaced, self.after, self.command.values, reader)
-        warnings += still_listed_warnings(self.replaced, self.after, self.command.values, reader)
+            warnings = warnings_about(self.after.conditional, reader, self.wording)
+        changed = self.command.values
+        warnings += new_use_warnings(self.replaced, self.after, changed, reader, self.wording)
+        warnings += still_listed_warnings(self.replaced, self.after, changed, reader)
         for warning in warnings:
             yield Consequence(ConsequenceKind.DOUBTFUL_CONDITION, self.name, warning)
 
@@ -394,10 +396,11 @@ class _Change:
     ) -> Iterator[Consequence]:
         """What this edit of a named list does. `changed` are all settings of the command."""
         uses = uses_with(self.command.values, present)
-        yield from list_consequences(self.replaced, self.after, uses, reader, self.wording)
+        change = change_between(self.replaced, self.after)
+        yield from list_consequences(self.name, change, uses, reader, self.wording)
         unchanged = [name for name in dependents(self.name, uses, reader) if name not in changed]
         flags = [present.setting_state_of(name) for name in unchanged]
-        yield from dependent_warnings(self.replaced, self.after, flags, self.wording)
+        yield from dependent_warnings(self.name, change, flags, self.wording)
 
     def next_value(self) -> Iterator[Consequence]:
         """Report the value that is restored next, or a scheduled value hidden by a switch-off."""
