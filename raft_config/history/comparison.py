@@ -3,19 +3,22 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Hashable, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property, partial
 from typing import Any, Final, NamedTuple
 
 from django.utils.translation import gettext as _
 
+from ..live.setting_state import SettingState
 from ..schema import Conditional, SchemaError, Setting, for_everybody, setting_of
 from ..schema.conditions import Condition
 from ..schema.conditions.phrases import phrase
 from ..schema.differences import Splitter, items_in, words_in
+from ..schema.encryption import token_of
 from ..schema.formatting import written_text
+from ..schema.list_changes import ListChange
+from ..schema.strict_json import is_flat
 
 MAX_COMPARED_RULES: Final = 20
 """How many old rules an edited one is compared with, to keep the time linear."""
@@ -30,7 +33,7 @@ class DisplayValue:
     """A value for display. Values are compared by `key`, because `text` may be masked."""
 
     write: Callable[[], str]
-    key: str
+    key: Hashable
     is_default: bool = False
     items: Sequence[Any] | None = None
     """The items, if the value is a list that is not masked."""
@@ -83,11 +86,8 @@ def decoded_side(write: WriteValue, setting: Setting[Any], decoded: Any) -> Side
     """Like `side_of`, for a value that is decoded already. Its rules are never left out."""
 
     def for_display(value: Any) -> DisplayValue:
-        key = repr(value)  # because True == 1
-        with suppress(SchemaError):  # a default need not be storable
-            key = repr(setting.to_json(value))
         items = value if isinstance(value, list | tuple) and not setting.is_secret else None
-        return DisplayValue(lambda: write(setting, value), key, items=items)
+        return DisplayValue(lambda: write(setting, value), _key_of(setting, value), items=items)
 
     if not isinstance(decoded, Conditional):
         return Side(for_display(decoded), {})
@@ -98,6 +98,40 @@ def decoded_side(write: WriteValue, setting: Setting[Any], decoded: Any) -> Side
         rules[RuleKey(condition, occurrences[condition])] = for_display(value)
     base = for_display(for_everybody(decoded))
     return Side(base, rules, salt=decoded.salt if decoded.has_shares else "")
+
+
+def _key_of(setting: Setting[Any], value: Any) -> Hashable:
+    """Values are compared in their stored form, and as strings, because True == 1.
+
+    A list of ids or names has that form already, and may be long.
+    """
+    if isinstance(value, list) and is_flat(value):
+        return tuple(value)
+    try:
+        raw = setting.to_json(value)
+    except SchemaError:  # a default need not be storable
+        return repr(value)
+    return tuple(raw) if isinstance(raw, list) and is_flat(raw) else repr(raw)
+
+
+def shown_items(state: SettingState) -> Sequence[Any] | None:
+    """The items, if everybody gets this one list, and it is not masked."""
+    setting = state.setting
+    if setting is None or setting.is_secret or state.is_off or state.problem:
+        return None
+    if not isinstance(state.given, list | tuple):
+        return None
+    was_secret = token_of(state.value_text or "") is not None
+    return None if was_secret else state.given
+
+
+def list_change(old: SettingState, new: SettingState) -> ListChange | None:
+    """The difference between two states; None unless both have `shown_items`."""
+    old_items = shown_items(old)
+    new_items = shown_items(new)
+    if old_items is None or new_items is None:
+        return None
+    return ListChange(old_items, new_items)
 
 
 def splitter_for(old: Condition, new: Condition) -> Splitter:
@@ -133,13 +167,13 @@ def lost_rules(old: Side, new: Side) -> set[RuleKey]:
     return lost
 
 
-def _count_values(side: Side) -> Counter[tuple[Condition, str]]:
+def _count_values(side: Side) -> Counter[tuple[Condition, Hashable]]:
     return Counter((rule.condition, value.key) for rule, value in side.rules.items())
 
 
 def edited_rules(old: Side, new: Side) -> dict[RuleKey, RuleKey]:
     """Map each rule of which only the share or the operands were edited to the old rule."""
-    candidates: dict[tuple[object, str], list[RuleKey]] = {}
+    candidates: dict[tuple[object, Hashable], list[RuleKey]] = {}
     for rule, value in old.rules.items():
         if rule not in new.rules:
             candidates.setdefault((_structure(rule), value.key), []).append(rule)
