@@ -234,9 +234,9 @@ def _with_clean_default(setting: Setting, *, is_checked: bool) -> Setting:
 
 def _check_segment(setting: Setting) -> None:
     if setting.secret:
-        raise SchemaError("is a segment, so it cannot be secret: its flags would reveal its items")
+        raise SchemaError("is a named list, so it cannot be secret: flags would reveal its items")
     if setting.nullable or not setting.checks_items:
-        raise SchemaError("is a segment, so it needs a type like list[str], and cannot be None")
+        raise SchemaError("is a named list, so it needs a type like list[str], and cannot be None")
 
 
 def _without_validation(setting: Setting, value: object) -> object:

@@ -88,7 +88,7 @@ class Setting(Cleaner[T]):
     After the day `remove_after`, the checks and the admin say that the setting is still there.
     A `permanent` one, such as a kill switch, is never reported as unused.
     `label` is its name in words, for the admin; it may be a translation.
-    A `segment` is a list that rules can name, as in "user listed in BETA".
+    `segment` makes it a named list, which rules can use, as in "user listed in BETA".
     """
 
     default: T
