@@ -122,6 +122,28 @@ def test_cache_belongs_on_the_handler_of_drf():
     assert [visit().text, visit(Key="ada").text] == ["false", "true"]
 
 
+def test_page_that_was_cached_without_a_rule_outlasts_a_switch_off():
+    config.NEW = Conditional(True)
+    serve(cache_page(600)(page))
+    assert texts("bob") == ["True"]
+    config.switch_off("NEW")
+    assert texts("bob") == ["True"]
+    cache.clear()
+    assert texts("bob") == ["False"]
+
+
+def test_read_for_another_user_needs_that_user():
+    other = User(username="cem")
+    show(lambda _request: str([config.NEW, config.context(user=other).NEW]))
+    assert texts("ada") == ["[True, False]"]
+
+
+def test_context_needs_the_argument_user():
+    config.NEW = Conditional(False, {"user is ada": True})
+    arguments = ({"username": "ada"}, {"user_id": 1}, {"user": "ada"})
+    assert [config.context(**given).NEW for given in arguments] == [False, False, True]
+
+
 def test_thread_needs_the_request():
     def read(request):
         with ThreadPoolExecutor() as pool:
