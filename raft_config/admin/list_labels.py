@@ -5,8 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, Final, NamedTuple
 
-from django.utils.translation import gettext as _
-
 from ..live.segment_uses import is_visible
 from ..schema import label_of, present_names, setting_of
 from ..schema.conditions import Condition
@@ -28,15 +26,18 @@ class Piece(NamedTuple):
 def labelled_audience(
     reader: Any, condition: Condition, write: Callable[[str], str] = label_of
 ) -> str:
-    """Like `audience`. A list that is missing, or hidden from the reader, keeps its rule's text."""
+    """Like `audience`. A list that is missing, or hidden from the reader, keeps its rule's text.
+
+    So does "not listed in": in "except for all but A or B", nobody could tell what B gets.
+    """
     clause, *others = condition.clauses
-    if others or not clause.segment:
+    if others or not clause.segment or clause.operator in NEGATIONS:
         return audience(condition)
     name = present_names().get(clause.segment, clause.segment)
     setting = setting_of(name)
     if setting is None or not setting.segment or not is_visible(name, reader):
         return audience(condition)
-    return _("all but %s") % write(name) if clause.operator in NEGATIONS else write(name)
+    return write(name)
 
 
 def marked_audience(reader: Any, condition: Condition) -> str:

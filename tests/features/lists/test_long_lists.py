@@ -288,7 +288,7 @@ def test_rule_names_its_list_by_its_label_with_a_link(deploy, editor):
     config.CART = UNLESS_BLOCKED
     assert status_lines(editor.get(LIST)) == [
         f'On for <a href="{page("BETA")}">Beta &lt;testers&gt;</a> and for staff',
-        f'On for all but <a href="{page("BLOCKED")}">Blocked</a>',
+        "On for “user not listed in BLOCKED”",  # "all but" would be unclear beside other rules
     ]
 
 
