@@ -139,8 +139,9 @@ def test_read_for_another_user_needs_that_user():
 
 
 def test_context_needs_the_argument_user():
+    ada = User.objects.create(username="ada")
     config.NEW = Conditional(False, {"user is ada": True})
-    arguments = ({"username": "ada"}, {"user_id": 1}, {"user": "ada"})
+    arguments = ({"username": "ada"}, {"user_id": ada.pk}, {"user": "ada"})
     assert [config.context(**given).NEW for given in arguments] == [False, False, True]
 
 
