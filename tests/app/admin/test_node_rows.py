@@ -29,14 +29,15 @@ def test_healthy_nodes_have_a_role_and_no_notes(one_of_three):
 @pytest.mark.parametrize(
     ("silent_ms", "notes"),
     [
-        ((0, 0, 12_300), ("no contact for 13 s",)),
+        ((400, 0, 12_300), ("no contact for 13 s",)),
         ((0, 0, 7_500_000), ("no contact for 2\N{NO-BREAK SPACE}hours",)),
         ((), ()),  # the leader runs an earlier release
     ],
 )
 def test_follower_shows_how_long_the_leader_has_missed_a_node(one_of_three, silent_ms, notes):
     leader = said("b", role="leader", up=("a", "b"), silent_ms=silent_ms)
-    assert rows_of(composed(leader="b", b=leader, c=DOWN))[2] == ("voter", "no answer", *notes)
+    a, _b, c = rows_of(composed(leader="b", b=leader, c=DOWN))
+    assert (a, c) == (("follower", "up to date"), ("voter", "no answer", *notes))
 
 
 def test_releases_are_shown_while_they_differ(one_of_three):

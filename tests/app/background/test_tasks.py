@@ -621,3 +621,25 @@ def test_follower_runs_only_a_retry_that_says_who_has_begun_it(
     monkeypatch.setattr(tasks, "current_task", task)
     task.push_request(**request_fields)
     assert (task.run() == "run") is runs
+
+
+@pytest.mark.parametrize(("is_redis", "expected"), [(True, 3), (False, 5)])
+def test_beat_skips_a_full_queue_only_in_redis(monkeypatch, caplog, is_redis, expected):
+    """The real Redis is in `tests/system/remedies/test_full_queue.py`."""
+    monkeypatch.setattr(tasks, "is_redis", lambda _connection: is_redis)
+    monkeypatch.setattr(tasks, "_MAX_WAITING_TICKS", 3)
+    monkeypatch.setattr(tasks, "_full_queues", tasks.OngoingProblems())
+    app = Celery("test", broker="memory://", set_as_current=False)
+    app.conf.beat_schedule = tasks.beat_schedule("off")
+    scheduler = Scheduler(app=app)
+    entry = scheduler.schedule["raft_config.tick.off"]
+
+    def send_and_count(count):
+        for _ in range(count):
+            scheduler.apply_async(entry, producer=scheduler.producer)
+        return scheduler.producer.channel.queue_purge("raft.off")
+
+    assert send_and_count(5) == expected
+    assert caplog.text.count("raft.off gets no more ticks") == is_redis
+    assert send_and_count(2) == 2
+    scheduler.connection.release()

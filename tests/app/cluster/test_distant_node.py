@@ -28,6 +28,10 @@ def overdue():
     return survey.collect({"c": survey.Future()}, 0.0)["c"]
 
 
+def test_survey_notes_how_long_it_has_waited():
+    assert survey.collect({"c": survey.Future()}, 0.01)["c"].waited_seconds == 0.01
+
+
 def seen_by_leader(last_contact_seconds, match_index=1):
     """The overview on the leader, if c was too slow for a survey of 0.8 s."""
     here = composed().here

@@ -499,3 +499,8 @@ def test_member_is_not_advised_to_remove_the_users_of_other_nodes(well, monkeypa
     missing = {"BETA": ["It lists users who do not exist on this site: “ada”."]}
     monkeypatch.setattr("raft_config.cluster.report.doctor.missing_names", lambda *_, **__: missing)
     assert "leave those that exist on another node" in wrong()["missing-names"]
+
+
+def test_node_with_another_log_has_to_forget_it_before_it_joins(well, peers):
+    peers.facts["b"] |= {"incarnation": "another", "peers": ("a", "b", "c")}
+    assert "raft_recover --join" in wrong("node b")["database-replaced"]

@@ -77,6 +77,7 @@ def heartbeat_for(sites, incarnation):
 def test_rebuilt_first_node_leaves_service_and_names_the_way_back(without_a, caplog):
     sites = without_a
     rebuild_a(sites)
+    caplog.set_level("INFO", "raft_config")
     assert sites.served()["a"] is None
     sites.run(2.4)
 
@@ -84,6 +85,7 @@ def test_rebuilt_first_node_leaves_service_and_names_the_way_back(without_a, cap
     with sites.on("a") as node, pytest.raises(NotLeaderError):
         node.propose([put("LIMIT", OTHER)], timeout_seconds=1)
     assert caplog.text.count("Node a has lost its database, and is out of service") == 1
+    assert "Node a cannot join" not in caplog.text  # it has nobody to ask
     summary = sites.findings("a")[0]
     assert summary.code == "lost-database"
     assert summary.remedy.startswith("On node b: `manage.py raft_members remove a`. Then run")

@@ -8,6 +8,8 @@ from django.contrib.auth.models import User
 
 from raft_config import Conditional, Setting, approvals, config
 from raft_config.history.change_summary import summarize
+from raft_config.history.comparison import shown_items
+from raft_config.live.setting_state import state_in
 from raft_config.schema import declared
 from raft_config.writing.planning.plan import ChangePlan
 from tests.app.admin.conftest import HISTORY, LIST, SCHEDULES, changed, moment, text_of
@@ -95,6 +97,17 @@ def test_review_names_every_changed_item_and_nobody_who_stays(editor):
     assert "40 items Removed: 30 items" in text
     assert "510 items Added: 500 items" in text
     assert names_in(text) == [*NAMES[10:], *joining]
+
+
+def test_short_side_of_a_review_is_shown_whole(editor):
+    config.BETA = ["ada", "bob"]
+    text = html.unescape(text_of(review(editor, ["ada", "bob", *NAMES])))
+    assert '"ada", "bob" 42 items Added: 40 items' in text
+
+
+def test_default_of_a_secret_list_is_not_compared(deploy):
+    deploy(KEYS=Setting(NAMES, type=list[str], secret=True))
+    assert shown_items(state_in("KEYS", None)) is None
 
 
 def test_list_that_is_sorted_anew_strikes_out_only_who_leaves(editor):
@@ -280,6 +293,13 @@ def test_message_after_saving_says_only_what_changed(editor):
     saved = editor.send(page("BETA"), value__BETA="\n".join([*NAMES, NEW]))
     (message,) = saved.context["messages"]
     assert str(message).startswith(f"Saved: BETA: Added {NEW}. <a")
+
+
+def test_message_after_saving_names_the_other_settings_too(editor):
+    values = {"value__BETA": "ada", "value__IDS": "7"}
+    saved = editor.send(LIST, **values)
+    (message,) = saved.context["messages"]
+    assert re.match(r"Saved: BETA.*; IDS", str(message))
 
 
 def test_rule_names_its_list_by_its_label_with_a_link(deploy, editor):
