@@ -124,7 +124,9 @@ def _is_full(producer: Any, queue: str) -> bool:
         return False
     try:
         waiting = count_waiting(connection, producer.channel, queue)
-    except connection.connection_errors:  # sending connects again, or reports the failure
+    except Exception as error:  # noqa: BLE001 - a channel that an outage has closed raises anything
+        # Only sending opens a new channel, or reports the failure. So it must always be tried.
+        logger.debug("The ticks in the queue %s were not counted: %s", queue, error)
         return False
     if waiting < _MAX_WAITING_TICKS:
         if _full_queues.ends(queue):

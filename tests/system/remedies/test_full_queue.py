@@ -94,6 +94,7 @@ def test_ticks_stop_at_the_limit_and_begin_again(redis, tmp_path, set_up):  # no
         assert log.read_text().count(FULL) == 1
 
         redis.stop()  # this loses the ticks
+        wait_for(lambda: "Message Error" in log.read_text())  # beat has closed its channel
         redis.start()
         wait_for(waiting)
         wait_for(lambda: "The queue raft.c gets ticks again" in log.read_text())
