@@ -55,6 +55,9 @@ def test_waiting_node_that_lost_its_join_setting_joins(alone: Cluster, way: str)
         wait_for(lambda: not Operator(alone).wrong("a"))
         url = alone.cluster.node("a").raft_url
         run_commands(alone, f"On node b: `manage.py raft_recover --join {url}`")
+        await_remedy(alone, "b", "would-start-alone", "Set its JOIN")
+        edit_settings(alone, "b", "")
+        alone.deploy("b")
     await_health(alone, "old")
 
 
