@@ -257,7 +257,7 @@ def test_learner_is_added_promoted_moved_and_removed(whole, operator, newcomer):
     reloaded(ada, moved)
 
     act(ada, "remove", "d")
-    assert "To come back, it has to join again." in ada.text()
+    assert "To come back, it would have to join again." in ada.text()
     ada.press("Remove it")
     reloaded(ada, "3 of 3 voters up")
 
