@@ -67,7 +67,7 @@ class Style:
     quotes_words: ClassVar[bool] = True
     """Whether added and removed names need quotes, because `mark` does not set them apart."""
     compares_members: ClassVar[bool] = False
-    """Whether a list's duplicates and order are told apart from who joins it or leaves it."""
+    """Whether duplicates and a new order are described separately from added and removed items."""
 
     def fill(self, template: str, **facts: str) -> str:
         return template % facts
