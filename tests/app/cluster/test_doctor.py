@@ -192,6 +192,17 @@ def test_wiped_node_that_asks_to_be_added_only_has_to_be_removed(well, peers, ge
     assert "raft_recover" not in remedy
 
 
+def test_wiped_node_cannot_be_removed_before_the_others_have_a_leader(node, peers):
+    peers.answers["probe"] = fail(PeerUnavailableError("slow"))
+    elect(node)
+    node.receive(from_peer(node, append(node.state.current_term + 1), sender="c"))
+    empty = {"members": (), "last_log_index": 0, "commit_index": 0, "leader_id": ""}
+    peers.facts["b"] = {**empty, "is_newcomer": True, "generation": "", "incarnation": "another"}
+    peers.facts["c"] = {"leader_id": ""}
+    node.clock.skipped += 10.0  # node c has not been heard since
+    assert "need a leader first" in wrong("node b")["database-replaced"]
+
+
 def test_peer_that_refuses_says_itself_what_to_correct(well, monkeypatch, peers):
     monkeypatch.setattr(peers, "call", fail(PeerRejectedError("Compare SECRETS of both nodes.")))
     call = peers.call

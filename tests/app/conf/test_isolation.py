@@ -8,7 +8,7 @@ from django.db import OperationalError
 
 from raft_config import compat
 from raft_config.conf import get_config
-from raft_config.conf.isolation import is_query_forbidden_by_test
+from raft_config.conf.isolation import is_in_test_transaction, is_query_forbidden_by_test
 
 
 @pytest.mark.parametrize(
@@ -50,3 +50,9 @@ def test_only_the_refusal_of_a_test_runner_counts_as_a_forbidden_query(monkeypat
     assert is_query_forbidden_by_test(refusal)
     assert not is_query_forbidden_by_test(OperationalError("database is locked"))
     assert not is_query_forbidden_by_test(None)
+
+
+def test_change_joins_the_transaction_of_a_test_case_only_under_a_test_runner(db, monkeypatch):
+    assert not is_in_test_transaction("default")
+    monkeypatch.setattr(compat, "notices_tests", True)
+    assert is_in_test_transaction("default")

@@ -167,6 +167,41 @@ def test_thread_lets_a_waiting_fork_go_first_but_finishes_what_it_has_begun(gate
     assert steps == ["query within the transaction", "fork", "next query"]
 
 
+def test_thread_does_not_wait_for_a_fork_that_another_thread_holds_up(gate, monkeypatch):
+    monkeypatch.setattr(forks, "FORK_SECONDS", 2 * PATIENCE_SECONDS)
+
+    def fork():
+        gate.close()
+        gate.open()
+
+    forking = threading.Thread(target=fork)
+    querying = threading.Thread(target=lambda: gate.leave(gate.enter()))
+    with gate.passing():
+        forking.start()
+        eventually(lambda: gate._waiting_forks)
+        querying.start()
+        querying.join(PATIENCE_SECONDS)
+        has_queried = not querying.is_alive()
+    forking.join()
+    assert has_queried
+
+
+def test_thread_goes_on_as_soon_as_the_fork_is_over(gate, monkeypatch):
+    pauses = []
+
+    def end_the_fork(seconds):
+        pauses.append(seconds)
+        gate._waiting_forks = 0
+
+    monkeypatch.setattr(forks, "YIELD_SECONDS", PATIENCE_SECONDS)
+    monkeypatch.setattr(
+        forks, "time", SimpleNamespace(monotonic=time.monotonic, sleep=end_the_fork)
+    )
+    gate._waiting_forks = 1
+    gate.leave(gate.enter())
+    assert len(pauses) == 1
+
+
 def test_fork_gives_up_a_stuck_thread_but_waits_for_a_query_that_began_later(gate, monkeypatch):
     pauses = []
     tickets = []
