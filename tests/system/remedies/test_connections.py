@@ -66,17 +66,17 @@ def test_node_may_lead_again_once_its_own_url_is_corrected(servers: Servers) -> 
 
 @pytest.mark.follows("node-unreachable", "no-way-back")
 def test_node_that_has_moved_catches_up_after_set_url(servers: Servers) -> None:
+    """Its settings change last. With the new URL in them, it would announce the move by itself."""
     proxy = servers.proxies["b"]
     old = proxy.url
     proxy.stop()
     proxy.port += COUNT
     proxy.start()
-    servers.configure("b")
     see(servers, "a", "node-unreachable", old, "raft_members set-url")
     see(servers, "b", "no-way-back", old, "raft_members set-url")
     value = change(servers)
     type_until_done(servers, "a", "raft_members", "set-url", "b", proxy.url, "--yes")
-    for node_id in "ac":
+    for node_id in "abc":
         servers.configure(node_id)  # PEERS
     await_health(servers, value)
 
