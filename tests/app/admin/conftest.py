@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from datetime import timedelta
+from datetime import datetime, timedelta
 
 import pytest
 from django.apps import apps
@@ -105,8 +105,9 @@ def without_token(data):
 
 
 def moment(**later):
-    """A time to come, as a browser sends it."""
-    return (timezone.now() + timedelta(**later)).strftime("%Y-%m-%dT%H:%M:%S")
+    """A time to come, as a browser sends it: in the site's time zone."""
+    now = datetime.now(timezone.get_current_timezone())
+    return (now + timedelta(**later)).strftime("%Y-%m-%dT%H:%M:%S")
 
 
 def text_of(response):
