@@ -86,6 +86,11 @@ def test_node_that_was_left_out_of_the_move_back_joins_later(tmp_path: Path) -> 
         url = nodes.cluster.node("a").raft_url
         wait_for(lambda: not Operator(nodes).wrong("a"))
         Operator(nodes).type("b", f"raft_recover --join {url}")
+        for node_id, other_id in ("ab", "ba"):
+            advice = await_finding(nodes, node_id, "would-start-alone")["remedy"]
+            other_url = nodes.cluster.node(other_id).raft_url
+            assert other_url in advice
+            configure(nodes, node_id, ENGINE="raft", PEERS={}, JOIN=other_url)
         check_repaired(nodes)
 
 
