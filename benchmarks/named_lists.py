@@ -27,6 +27,8 @@ from raft_config import Conditional, Setting
 from .both import set_up
 from .read import nanoseconds
 
+WAFFLE_FLAG = "FLAG"
+"""In a call, `import_waffle` would take the name for a flag of the demo site."""
 IDS = list(range(100_000, 150_000))
 CUSTOMER = IDS[len(IDS) // 2]
 PASTED = "pasted into the rule"
@@ -108,7 +110,7 @@ def create_waffle_flag() -> Any:
     from waffle import get_waffle_flag_model  # noqa: PLC0415
 
     User.objects.bulk_create(User(pk=pk, username=str(pk)) for pk in (1, *IDS))
-    flag = get_waffle_flag_model().objects.create(name="FLAG")
+    flag = get_waffle_flag_model().objects.create(name=WAFFLE_FLAG)
     members = flag.users.through
     members.objects.bulk_create(members(flag=flag, user_id=pk) for pk in IDS)
     return flag
@@ -125,7 +127,7 @@ def measure_waffle(flag: Any) -> dict[str, float]:
     def read() -> None:
         request = HttpRequest()
         request.user = customer
-        if not flag_is_active(request, "FLAG"):
+        if not flag_is_active(request, WAFFLE_FLAG):
             raise RuntimeError("The customer does not have waffle's flag.")
 
     flag.users.remove(1)
