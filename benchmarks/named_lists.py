@@ -28,7 +28,7 @@ from .both import set_up
 from .read import nanoseconds
 
 WAFFLE_FLAG = "FLAG"
-"""In a call, `import_waffle` would take the name for a flag of the demo site."""
+"""A constant, because `import_waffle` copies each flag that a call in this repository names."""
 IDS = list(range(100_000, 150_000))
 CUSTOMER = IDS[len(IDS) // 2]
 PASTED = "pasted into the rule"
