@@ -27,6 +27,10 @@ SECOND_WEB_SERVER = {
     "c=http://c:8000/": "c=http://c:9000/",
     "exec python": f"({GUNICORN_FOR_PEERS} &) && exec python",
 }
+PRINT_WARNINGS_OF_THE_PAGE = """
+from raft_config.cluster.report import overview
+print(overview.read().warnings)
+"""
 
 
 def changed_example(folder: Path, replacements: dict[str, str]) -> Path:
@@ -77,8 +81,15 @@ def test_only_a_container_that_accepts_connections_is_called_reachable(services:
     assert "Node b can be reached, but" in services.manage("a", "raft_doctor")
     services.compose("unpause", "b")
     services.compose("stop", "b")
-    assert "Node b does not answer." in services.manage("a", "raft_status")
+    assert "Node b cannot be reached." in services.manage("a", "raft_status")
     assert "Node b cannot be reached." in services.manage("a", "raft_doctor")
+
+    def page_says_that_it_does_not_answer() -> bool:
+        warnings = services.manage("a", "shell", "--command", PRINT_WARNINGS_OF_THE_PAGE)
+        assert "can be reached, but" not in warnings
+        return "Node b does not answer." in warnings
+
+    eventually(page_says_that_it_does_not_answer, "The cluster page still counts on node b.")
 
 
 def test_backup_leaves_the_container_and_is_restored_on_each_node(services: Services) -> None:
