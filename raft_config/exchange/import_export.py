@@ -42,13 +42,14 @@ from ..schema.encryption import STORED as ENCRYPTED
 from ..schema.resolution import declared_salt
 from ..schema.strict_json import salt_in, sorted_keys, without_rollout
 from ..storage import stored_settings
+from ..storage.node_row import is_replaying
 from ..storage.rebuild import ProgressListener, ignore_progress
 from ..writing.building.command_builder import check_together
 from ..writing.forecasting.dry_runs import catch_up_or_warn
 from ..writing.planning.plan import ChangePlan
 from ..writing.sending.files import with_contents
 from .file_formats import decode_text, from_text, read_settings
-from .omissions import Omission, find_omissions, is_unreadable
+from .omissions import OLD_VALUES, Omission, find_omissions, is_unreadable
 from .settings_file import EXPORT_FORMAT, SWITCHED_OFF, GivenValue, SettingsFile, settings_in
 
 __all__ = [
@@ -107,6 +108,10 @@ def make_export(
             raise InvalidCommandError(problem, name=name)
     changeable = settings if user is None else permissions.changeable(user)
     sees_unreadable = user is None or permissions.changes_all(user)
+    omissions = []
+    # Ask before reading the values, because the node may catch up in between.
+    if get_config().may_have_peers and is_replaying(get_config().database):
+        omissions.append(Omission(OLD_VALUES, names=[]))
     identity, stored = stored_settings(get_config().database)
     states = current_states(chosen, stored)
     entries = {}
@@ -129,7 +134,8 @@ def make_export(
         "secrets": with_secrets,
         "settings": entries,
     }
-    return Export(data, find_omissions(states.values(), entries, is_selection=is_selection))
+    omissions += find_omissions(states.values(), entries, is_selection=is_selection)
+    return Export(data, omissions)
 
 
 @hides_secrets

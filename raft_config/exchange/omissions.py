@@ -16,6 +16,10 @@ from ..exceptions import noop
 from ..live.setting_state import SettingState
 from ..schema import DecryptionError
 
+OLD_VALUES: Final = noop(
+    "This node is still catching up with its cluster, so the file has old values. Make it on "
+    "another node, or wait until this one has caught up."
+)
 _SECRET: Final = noop(
     "The file does not include these secrets: %(names)s. Set them on the other site, or use "
     "`raft_config export --with-secrets`."

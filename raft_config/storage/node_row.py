@@ -15,6 +15,7 @@ from itertools import compress
 from operator import attrgetter, is_not
 from typing import Any, Final, get_args
 
+from django.db import Error as DatabaseFailure
 from django.db import transaction
 
 from ..core.configuration import Configuration
@@ -209,3 +210,13 @@ class NodeRow:
     def _read(self, columns: tuple[str, ...], lock: str = "") -> Columns | None:
         rows = select(self.alias, _select_statement(columns, lock))
         return dict(zip(columns, rows[0], strict=True)) if rows else None
+
+
+def is_replaying(alias: str) -> bool:
+    """Whether this database has only an early part of the log: see `NodeState.is_replaying`."""
+    try:
+        row = NodeRow(alias).read_committed()
+    except DatabaseFailure:
+        # Before `migrate`, the row may lack a column. The caller's queries report any other fault.
+        return False
+    return row is not None and decode_state(row).is_replaying

@@ -233,3 +233,18 @@ def test_lag_is_stored_where_the_first_releases_do_not_read_it(role, text, lag):
 def test_lag_is_ignored_once_an_earlier_release_has_become_leader():
     leader, text = ROLE_TEXTS[3]
     assert decode_role("leader", text, '{"index":7,"since":2.5}') == leader
+
+
+@pytest.mark.parametrize(
+    ("lag", "is_replaying"), [(Lag(7, None), True), (Lag(7, 2.5), False), (None, False)]
+)
+def test_row_says_whether_the_node_is_replaying(db, lag, is_replaying):
+    assert not node_row.is_replaying("default")
+    Node.objects.create(**encode_state(NodeState("a", Follower(0.0, lag=lag))))
+    assert node_row.is_replaying("default") is is_replaying
+
+
+def test_row_that_lacks_a_column_before_migrate_is_not_replaying(transactional_db, monkeypatch):
+    Node.objects.create(**encode_state(NodeState("a", Follower(0.0, lag=Lag(7, None)))))
+    monkeypatch.setattr(node_row, "_select_statement", lambda *_: "SELECT missing_column")
+    assert not node_row.is_replaying("default")
