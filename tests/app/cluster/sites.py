@@ -82,6 +82,8 @@ class Sites:
         self.running = {}
         self._joinings, self._aliases, self._all_aliases = {}, {}, []
         self._messages = []
+        self.is_lost = lambda _envelope: False
+        """Replace it to lose some of Raft's messages."""
         self._now = time.time()
         self._current = None
         self._build = loader._build
@@ -196,7 +198,7 @@ class Sites:
     def _deliver(self):
         while self._messages:
             sender, envelope, url = self._messages.pop(0)
-            if sender in self.running:
+            if sender in self.running and not self.is_lost(envelope):
                 with self.on(sender) as node, suppress(PeerError):
                     node.process(Receive(node.transport.send(envelope, url)))
 
@@ -233,8 +235,8 @@ class Adapter(requests.adapters.HTTPAdapter):
 def operate(sites, node_id, *words):
     with sites.on(node_id) as node:
         match words:
-            case ("raft_members", "remove", removed):
-                cluster.perform(cluster.Operation("remove", removed))
+            case ("raft_members", "remove" | "promote" as action, member_id):
+                cluster.perform(cluster.Operation(action, member_id))
             case ("raft_recover", "--join", url):
                 recovery.join_again(node, url)
             case ("raft_recover",):
