@@ -10,6 +10,7 @@ from raft_config.cluster.operate import join
 from raft_config.cluster.operate.join import join_cluster
 from raft_config.cluster.report import overview
 from raft_config.conf import get_config
+from raft_config.core.events import AddLearner
 from raft_config.exceptions import MembershipError, NotLeaderError, PeerSilentError
 from raft_config.schema import Setting
 
@@ -402,6 +403,29 @@ def test_system_check_tells_how_peers_and_the_members_differ(start):
         "PEERS does not name c, which is a member of the cluster.",
     ]
     start(PEERS=URLS)
+    assert [*check_peers_are_the_members(get_config())] == []
+
+
+@pytest.mark.parametrize(("promote", "count"), [(False, 0), (True, 1)])
+def test_only_a_learner_that_will_get_a_vote_belongs_in_peers(start, promote, count):
+    node = start(PEERS=URLS)
+    elect(node)
+    node.change_members(AddLearner("d", "http://d.test/raft", promote=promote), timeout_seconds=5)
+    found = [message.msg for message in check_peers_are_the_members(get_config())]
+    assert found == ["PEERS does not name d, which is a member of the cluster."] * count
+
+
+def test_system_check_names_a_learner_that_has_a_vote(start):
+    elect(start(PEERS=URLS))
+    start(JOIN=URLS["b"], URL=URLS["a"], LEARNER=True)
+    (found,) = check_peers_are_the_members(get_config())
+    assert found.msg == "Node a has LEARNER, but the cluster has given it a vote."
+    assert f"raft_recover --join {URLS['b']} on this one" in found.hint
+
+
+def test_only_voter_is_not_told_to_give_up_its_vote(start):
+    lead_alone(start())
+    start(JOIN=URLS["b"], URL=URLS["a"], LEARNER=True)
     assert [*check_peers_are_the_members(get_config())] == []
 
 
