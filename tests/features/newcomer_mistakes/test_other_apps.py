@@ -167,6 +167,25 @@ def test_help_of_the_command_names_the_folder_of_the_manual(monkeypatch):
     assert Path(folder, "settings/using.md").is_file()
 
 
+@pytest.mark.parametrize(
+    ("words", "hint"),
+    [
+        (["status"], "There is no action status. Run: manage.py raft_status\n"),
+        (["doctor", "--json"], "There is no action doctor. Run: manage.py raft_doctor\n"),
+        (["restore", "--wrong"], "manage.py raft_config restore: error"),  # an action too
+        (["config"], "invalid choice"),
+        (["stats"], "invalid choice"),
+        ([], "ACTION"),
+    ],
+)
+def test_action_that_is_a_command_of_its_own_names_that_command(words, hint, capsys):
+    command = load_command_class("raft_config", "raft_config")
+    with pytest.raises(SystemExit) as ended:
+        command.run_from_argv(["manage.py", "raft_config", *words])
+    assert ended.value.code == 2
+    assert hint in capsys.readouterr().err
+
+
 @pytest.mark.parametrize("method", ["set", "get", *sorted(LATER_METHODS)])
 def test_mock_of_a_method_is_led_to_the_class(method):
     advice = f'mock.patch.object(type(config), "{method}")'
