@@ -17,6 +17,7 @@ from django.utils.translation import gettext as _
 from ...cluster.report.observation import MemberOverview
 from ...cluster.report.overview import ClusterOverview
 from ...cluster.report.survey import PAGE_SECONDS
+from ...cluster.report.wrong_databases import wrong_database
 from ...models import Sample
 from ...storage.journal_tables import SAMPLE_SECONDS, SAMPLES
 
@@ -111,7 +112,7 @@ def _marker(overview: ClusterOverview, seen: MemberOverview, place: int) -> Node
         angle = math.tau * place / max(count, 1) - math.pi / 2
         x = round(CENTRE_X + RADIUS_X * math.cos(angle), 1)
         y = round(CENTRE_Y + RADIUS_Y * math.sin(angle), 1)
-    kind, role = _kind(seen, is_leader=seen.node_id == overview.leader_id)
+    kind, role = _kind(overview, seen)
     detail = _detail(seen)
     if overview.is_out_of_contact and overview.doubt and seen.is_up:
         kind = "unsure"
@@ -120,10 +121,12 @@ def _marker(overview: ClusterOverview, seen: MemberOverview, place: int) -> Node
     return NodeMarker(seen=seen, x=x, y=y, kind=kind, role=role, detail=detail)
 
 
-def _kind(seen: MemberOverview, *, is_leader: bool) -> tuple[str, str]:
-    if seen.is_rolled_back or not seen.is_up:
+def _kind(overview: ClusterOverview, seen: MemberOverview) -> tuple[str, str]:
+    if fault := database_fault(overview, seen):
+        return "down", fault
+    if not seen.is_up:
         return _trouble(seen)
-    if is_leader:
+    if seen.node_id == overview.leader_id:
         return "leader", _("leader")
     if not seen.member.is_voter:
         return "learner", _("learner")
@@ -131,10 +134,21 @@ def _kind(seen: MemberOverview, *, is_leader: bool) -> tuple[str, str]:
     return "voter", _("candidate") if is_campaigning else _("follower")
 
 
-def _trouble(seen: MemberOverview) -> tuple[str, str]:
-    """How to draw a node that takes no part, and why it does not."""
+def database_fault(overview: ClusterOverview, seen: MemberOverview) -> str:
+    """For a node that answers, but takes no part because of its database: why; otherwise ""."""
     if seen.is_rolled_back:
-        return "down", _("older copy")
+        return _("older copy")
+    if seen.is_up or seen.facts is None:
+        return ""
+    if seen.facts.write_fault:
+        return _("database fails")
+    if wrong_database(overview, seen, seen.facts):
+        return _("different database")
+    return ""
+
+
+def _trouble(seen: MemberOverview) -> tuple[str, str]:
+    """How to draw a node that is out of contact, and why it is."""
     if seen.refuses:
         return "down", _("messages are refused")
     if seen.has_timed_out:

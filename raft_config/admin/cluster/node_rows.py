@@ -15,7 +15,7 @@ from django.utils.translation import gettext as _
 from ...cluster.report.observation import MemberOverview
 from ...cluster.report.overview import ClusterOverview
 from ...conf import ETCD
-from .charts import NodeMarker
+from .charts import NodeMarker, database_fault
 from .headlines import whether_to_stop
 
 MINUTE_SECONDS: Final = 60
@@ -61,6 +61,8 @@ def _last_contact(overview: ClusterOverview, seen: MemberOverview) -> str:
     """
     if seen.is_up or overview.leader is None:
         return ""
+    if database_fault(overview, seen):
+        return ""  # the network is not the cause
     seconds = overview.leader.silent_seconds(seen.node_id)
     if not seconds:
         return ""

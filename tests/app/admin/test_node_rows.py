@@ -7,6 +7,7 @@ import pytest
 from raft_config import __version__
 from raft_config.admin.cluster import charts
 from raft_config.admin.cluster.node_rows import node_rows
+from raft_config.storage.vendors import WriteFault
 
 from ..cluster.test_overview import DOWN, composed, said
 
@@ -38,6 +39,22 @@ def test_follower_shows_how_long_the_leader_has_missed_a_node(one_of_three, sile
     leader = said("b", role="leader", up=("a", "b"), silent_ms=silent_ms)
     a, _b, c = rows_of(composed(leader="b", b=leader, c=DOWN))
     assert (a, c) == (("follower", "up to date"), ("voter", "no answer", *notes))
+
+
+@pytest.mark.parametrize(
+    ("fault", "row"),
+    [
+        ({"incarnation": "wiped"}, ("voter", "different database")),
+        ({"generation": "restored"}, ("voter", "different database")),
+        ({"is_rolled_back": True}, ("voter", "older copy")),
+        ({"write_fault": WriteFault.FULL.value}, ("voter", "database fails")),
+        ({}, ("voter", "no contact", "no contact for 13 s")),
+    ],
+)
+def test_node_that_answers_has_no_contact_only_if_its_database_is_right(one_of_three, fault, row):
+    leader = said("b", role="leader", up=("a", "b"), silent_ms=(0, 0, 12_300))
+    found = composed(leader="b", incarnations={"c": "life of c"}, b=leader, c=said("c", **fault))
+    assert rows_of(found)[2] == row
 
 
 def test_releases_are_shown_while_they_differ(one_of_three):
