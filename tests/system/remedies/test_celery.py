@@ -44,9 +44,12 @@ def report():
 
 ONE_BEAT = """
 from demo_site.celery import app
-from raft_config.tasks import beat_schedule
 
-app.conf.beat_schedule = beat_schedule("a", "b")
+@app.on_after_finalize.connect
+def drive_both_nodes(sender, **kwargs):
+    from raft_config.tasks import beat_schedule
+
+    sender.conf.beat_schedule = beat_schedule("a", "b")
 """
 
 
