@@ -102,6 +102,7 @@ def test_program_uses_no_internal_name(offered):
         ("480f37d7", "test_program_1_0_0.py"),
         ("c611763a", "test_program_1_1_0.py"),
         ("f4f7ad33", "test_program_1_2_0.py"),
+        ("d2af8fd1", "test_program_1_3_0.py"),
     ],
 )
 def test_program_passes_on_its_release(commit, program, tmp_path):

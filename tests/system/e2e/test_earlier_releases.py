@@ -49,7 +49,7 @@ NEW_FORMS = {
 }
 """What the first two releases cannot apply, each with the exit code of its success."""
 
-LAST_RELEASE = "513f9a54"
+LAST_RELEASE = "d2af8fd1"
 BEFORE_EDITS_IN_ROLLOUTS = "dab8e77f"
 BEFORE_ABRIDGED_SNAPSHOTS = "8a2b8e88"
 
@@ -109,6 +109,7 @@ def check_new_forms_are_accepted(nodes: Cluster) -> None:
     "commit",
     [
         pytest.param(LAST_RELEASE, id="last_release"),
+        "513f9a54",
         "f4f7ad33",
         "26fa1057",
         "c611763a",
@@ -153,6 +154,44 @@ def test_cluster_is_upgraded_with_its_rollout_and_switch_off(commit: str, tmp_pa
         assert nodes.do("b", "raft_verify").count("equal at index") == 2
         nodes.do("c", "raft_config", "resume", "SALE")
         wait_for(lambda: flags(nodes, "a") == {"GOODS_SHOWN": "running"})
+        assert [rows(nodes, node_id, HALTED) for node_id in "abc"] == [[("",)]] * 3
+
+
+def test_first_node_is_replaced_while_the_releases_are_mixed(tmp_path: Path) -> None:
+    def await_three_voters() -> None:
+        wait_for(lambda: all(rows(nodes, node_id, VOTERS) == [(3,)] for node_id in "abc"))
+        wait_for(nodes.are_level)
+
+    def change_everywhere(value: str) -> None:
+        wait_for(lambda: "error" not in nodes.agents["a"].ask(set=value))
+        wait_for(lambda: {agent.ask()["value"] for agent in nodes.agents.values()} == {value})
+
+    release = code_of(LAST_RELEASE, tmp_path)
+    with ExitStack() as stack:
+        with code_in(release):
+            nodes = stack.enter_context(growing(1, room=3, settings_module="demo_site.settings"))
+            for number in range(RaftSettings().max_batch_entries + 1):
+                assert "error" not in nodes.agents["a"].ask(set=f"alone {number}")
+            nodes.grow_by(2)
+        await_three_voters()
+        deploy(nodes, "b")
+        nodes.do("b", "raft_transfer", "c", "--yes")  # the earlier release sends the log
+        nodes.forget("a")
+        nodes.do("b", "raft_members", "remove", "a", "--yes")
+        nodes.wipe("a")
+        nodes.come_back("a")
+        wait_for(lambda: nodes.agents["a"].ask()["leader"])
+        join = ("raft_recover", "--join", nodes.cluster.node("c").raft_url, "--confirm", "forget a")
+        wait_for(lambda: nodes.manage("a", *join).returncode == 0)  # once its web server is up
+        await_three_voters()
+        change_everywhere("mixed")
+        deploy(nodes, "c")
+        change_everywhere("upgraded")
+        with code_in(release):
+            for node_id in "abc":
+                deploy(nodes, node_id)
+                change_everywhere(f"back on {node_id}")
+        assert nodes.do("b", "raft_verify").count("equal at index") == 2
         assert [rows(nodes, node_id, HALTED) for node_id in "abc"] == [[("",)]] * 3
 
 
