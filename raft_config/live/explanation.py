@@ -6,7 +6,7 @@ import logging
 import math
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import Any, Final, NamedTuple
 
 from django.utils.translation import gettext as _
@@ -62,6 +62,8 @@ class Explanation:
     """False if the real visitor may get another value. `reason` then says what that depends on."""
     assumed: tuple[str, ...] = ()
     """Translated phrases for what was assumed about the visitor, such as "language is en"."""
+    repeats_verdicts: bool = field(default=False, repr=False, compare=False)
+    """Whether `reason` only sums up that each condition fails, and has no problem to report."""
 
     def __str__(self) -> str:
         return self.reason
@@ -98,7 +100,8 @@ def explain(name: str, visitor: Visitor | None) -> Explanation:
         if conditional is not None:
             explanation = _explain_conditional(name, conditional, visitor)
             if name in loaded.unreadable and not explanation.condition:
-                return replace(explanation, source=source, reason=loaded.problem_of(name))
+                problem = loaded.problem_of(name)
+                return replace(explanation, source=source, reason=problem, repeats_verdicts=False)
             return replace(explanation, source="cluster")
         if source == "default" and not loaded.is_complete:
             reason = _("the default, because the settings cannot be loaded from the database")
@@ -181,6 +184,7 @@ def explain_conditions(name: str, conditional: Conditional, visitor: Visitor) ->
         verdicts=tuple(verdicts),
         is_certain=is_certain,
         assumed=tuple(_assumptions(conditional, visitor)),
+        repeats_verdicts=not (deciding or open_rules or problems),
     )
 
 

@@ -40,11 +40,6 @@ def why_not(explanation: Explanation, visitor: Visitor) -> list[tuple[str, str]]
     return reasons
 
 
-def is_said_by_rules(explanation: Explanation) -> bool:
-    """Whether the reason only sums up that each rule fails, and has no problem to report."""
-    return explanation.reason == _("no condition holds")
-
-
 def _fact_against(clause: Clause, visitor: Visitor) -> str:
     """A phrase with the visitor's value that fails the clause."""
     attribute = clause.attribute
