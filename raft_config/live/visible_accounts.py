@@ -8,7 +8,7 @@ hidden account like a name that nobody has, so that the answer does not tell the
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from contextvars import ContextVar
 from dataclasses import dataclass
 from functools import cache
@@ -30,6 +30,8 @@ class Accounts:
     """Whether the lists have every account, so that a name which they lack does not exist."""
     may_open: Callable[[Any], bool] = lambda _user: True
     """Whether the reader may see more than the name of this user, such as the groups."""
+    tolerating_failure: Callable[[], AbstractContextManager[None]] = nullcontext
+    """Query each of `lists` within this. If a project's query fails, the block ends early."""
 
 
 NO_ACCOUNTS: Final = Accounts(lists=())

@@ -40,21 +40,23 @@ def all_groups() -> list[str] | None:
 
 def existing_names(kind: str, names: Iterable[str], reader: Any = None) -> set[str]:
     """Those of `names` that belong to a user, or to a group."""
-    if kind == "user":
-        lists = accounts_for(reader).lists
-        field = user_model().USERNAME_FIELD
-    else:
-        lists = [_groups()]
-        field = "name"
     wanted = set(names)
+    if kind != "user":
+        return _names_in(_groups(), "name", wanted)
+    accounts = accounts_for(reader)
+    field = user_model().USERNAME_FIELD
     existing: set[str] = set()
-    for rows in lists:
-        all_names = rows.order_by().values_list(field, flat=True)
-        if _is_faster_to_read_all(all_names, len(wanted)):
-            existing |= wanted.intersection(map(str, all_names))
-        else:
-            existing.update(map(str, _look_up(all_names, field, sorted(wanted))))
+    for users in accounts.lists:
+        with accounts.tolerating_failure():
+            existing |= _names_in(users, field, wanted)
     return existing
+
+
+def _names_in(rows: QuerySet[Any], field: str, wanted: set[str]) -> set[str]:
+    all_names = rows.order_by().values_list(field, flat=True)
+    if _is_faster_to_read_all(all_names, len(wanted)):
+        return wanted.intersection(map(str, all_names))
+    return set(map(str, _look_up(all_names, field, sorted(wanted))))
 
 
 def _is_faster_to_read_all(all_names: QuerySet[Any, Any], wanted_count: int) -> bool:

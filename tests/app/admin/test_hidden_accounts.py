@@ -1,13 +1,16 @@
 """No page tells more about an account than the project's user admin shows to the same reader."""
 
 import html
+from itertools import product
 
 import pytest
 from django.contrib import admin
 from django.contrib.auth.admin import UserAdmin
 from django.contrib.auth.models import Group, Permission, User
-from django.db import OperationalError
+from django.core.exceptions import PermissionDenied
+from django.db import OperationalError, connection
 from django.db.models import Value
+from django.http import Http404
 
 from raft_config import Conditional, Setting, config
 from raft_config.admin import shown_accounts
@@ -195,6 +198,52 @@ def test_failing_user_admin_is_logged_and_shows_nobody(support, register, caplog
     register({User: user_admin(**{method: lambda *_: 1 / 0})})
     assert NOT_LOOKED_UP in look_up(support, "near")
     assert "fails for this user, so its users are not looked up" in caplog.text
+
+
+def broken_users(*_arguments):
+    """A lazy queryset, which fails only when it is used."""
+    return User.objects.extra(where=["no_such_column = 1"])
+
+
+def failing_query(*_arguments):
+    return list(broken_users())
+
+
+def forbidden(*_arguments):
+    raise PermissionDenied
+
+
+def not_found(*_arguments):
+    raise Http404
+
+
+@pytest.fixture
+def atomic_requests(monkeypatch):
+    """On PostgreSQL, a failed query would spoil the transaction of such a request."""
+    monkeypatch.setitem(connection.settings_dict, "ATOMIC_REQUESTS", True)
+
+
+METHODS = ("get_queryset", "get_object", "get_search_fields", "get_search_results")
+FAULTS = [("get_queryset", broken_users), *product(METHODS, (failing_query, forbidden, not_found))]
+
+
+@pytest.mark.usefixtures("atomic_requests")
+@pytest.mark.parametrize(("method", "fault"), FAULTS)
+def test_pages_work_if_the_user_admin_fails_or_refuses(support, register, caplog, method, fault):
+    register({User: user_admin(**{method: fault})})
+    shows_nobody = method in ("get_queryset", "get_object")
+    for ask in (look_up, try_rules):
+        assert (NOT_LOOKED_UP in ask(support, "near")) == shows_nobody
+        assert ("This is the account “near”" in ask(support, "a@north.example")) != shows_nobody
+    save_list(support, "near\nnemo")
+    assert config.BETA == ["near", "nemo"]
+    assert "Added near: 3" in save_rule(support, "near")
+    support.get(LIST)
+    suggested = support.client.post(f"{LIST}users/", {"search": "north"})
+    assert suggested.status_code in (200, 403)
+    assert "a@north.example" not in suggested.text
+    is_refusal = fault in (forbidden, not_found)
+    assert ("Traceback" in caplog.text) != is_refusal
 
 
 def test_failing_user_admin_suggests_nobody(support, register):
