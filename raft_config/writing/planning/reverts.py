@@ -25,6 +25,7 @@ from ...live.setting_state import (
 )
 from ...node.node import get_node
 from ...schema import SchemaError, declared
+from ...schema.conditions.localized import all_of
 from ...state_machine import NEST_VERSION, is_end
 from ..building.unknown_parts import value_to_set_again
 from ..forecasting.consequences import Consequence, ConsequenceKind, Effects, timeline_consequence
@@ -45,19 +46,33 @@ class Restoration(ChangePlan):
     ) -> Effects:
         """Also warn of each change that was scheduled after `index`."""
         differences, consequences = super().effects_with(encoding, present, reader, wording)
-        visible = declared() if reader is None else permissions.viewable(reader)
-        scheduled_names = {name for row in present.schedule for name in row.values}
-        for name in sorted(scheduled_names.intersection(visible)):
-            state = present.setting_state_of(name)
-            if not any(change.schedule_id > self.index for change in state.planned):
-                continue
-            text = _("A restore does not cancel what was scheduled for %(name)s since.")
-            text %= {"name": wording.name(name)}
-            consequences.append(Consequence(ConsequenceKind.STILL_SCHEDULED, name, text))
+        names = self._scheduled_since(present, reader)
+        if names and wording.joins_settings:
+            labels = all_of(map(wording.name, names))
+            consequences.append(_still_scheduled("", labels))
+        for name in names:
+            if not wording.joins_settings:
+                consequences.append(_still_scheduled(name, wording.name(name)))
             if name not in self.names:
-                timeline = timeline_of(state, time.time())
+                timeline = timeline_of(present.setting_state_of(name), time.time())
                 consequences.append(timeline_consequence(timeline, wording))
         return Effects(differences, consequences)
+
+    def _scheduled_since(self, present: Present, reader: Any) -> list[str]:
+        """The settings that `reader` may see, and that have a change scheduled after `index`."""
+        visible = declared() if reader is None else permissions.viewable(reader)
+        scheduled_names = {name for row in present.schedule for name in row.values}
+        names = []
+        for name in sorted(scheduled_names.intersection(visible)):
+            planned = present.setting_state_of(name).planned
+            if any(change.schedule_id > self.index for change in planned):
+                names.append(name)
+        return names
+
+
+def _still_scheduled(name: str, labels: str) -> Consequence:
+    text = _("A restore does not cancel what was scheduled for %(name)s since.")
+    return Consequence(ConsequenceKind.STILL_SCHEDULED, name, text % {"name": labels})
 
 
 def plan_revert(index: int, earlier: StateBeforeEntry | None = None) -> ChangePlan:

@@ -8,6 +8,7 @@ from raft_config import Setting, config
 from raft_config.admin import base, plan_review
 from raft_config.exceptions import UnavailableError
 from raft_config.proposals import cancel_schedule
+from raft_config.writing.planning.reverts import plan_restore
 
 from ...support.html_forms import read_form
 from .conftest import EDIT, HISTORY, LIST, text_of
@@ -68,6 +69,22 @@ def test_restored_temporary_change_shows_its_end_and_suggests_a_missing_comment(
 
     assert " until " in page.context["when"]
     assert read_form(page.text)["comment"].startswith("Undo")
+
+
+def test_restore_says_once_that_scheduled_changes_stay(editor):
+    index = config.set("LIMIT", 20)
+    config.set("LIMIT", 30)
+    config.set("LIMIT", 40, apply_at=at(1))
+    config.set("LOOSE", 2, apply_at=at(2))
+    url = f"{HISTORY}{index}/restore/"
+
+    for page in (editor.text(url), text_of(editor.send(url))):
+        assert page.count("A restore does not cancel") == 1
+        assert "what was scheduled for LIMIT and LOOSE since." in page
+    assert plan_restore(index).effects().warnings == {
+        name: f"A restore does not cancel what was scheduled for {name} since."
+        for name in ("LIMIT", "LOOSE")
+    }
 
 
 # -- on a node that is behind
