@@ -28,7 +28,7 @@ from ..schema.conditions import Clause, Condition
 from ..schema.conditions.conditional import quoted_operand
 from ..schema.conditions.phrases import audience, phrase, quoted_if_word, short_list
 from ..schema.differences import NEW, OLD, SAME, Part, Splitter, difference, shortened, words_in
-from ..schema.formatting import counted
+from ..schema.formatting import count_remark, counted
 from ..schema.list_changes import ListChange
 from ..schema.list_phrases import few_items
 from .comparison import (
@@ -183,7 +183,7 @@ class _Summarizer:
         elif new.rules:
             yield _Statement(_("the same rules as before"))
         else:
-            value = self._mark_default(new.base, self.style.value(new.base.text))
+            value = self._mark_default(new.base, self._value(new.base))
             yield _Statement(_("%(value)s, as before"), {"value": value})
         if before.is_off and after.is_off:
             yield _Statement(_("still switched off"))
@@ -198,7 +198,7 @@ class _Summarizer:
         new = self._side(self.after.meanwhile_text).base
         is_kept = old.key == new.key
         template = _("visitors keep %(value)s") if is_kept else _("visitors get %(value)s")
-        yield _Statement(template, {"value": self.style.value(new.text)})
+        yield _Statement(template, {"value": self._value(new)})
 
     def _side(self, text: str | None) -> Side:
         return self.style.read_side(self.after.name, text, self.style.write)
@@ -259,7 +259,7 @@ class _Summarizer:
                 yield from self._describe_edited_rule(earlier.condition, rule.condition, value)
             else:
                 who = self._audience(rule.condition)
-                facts = {"who": who, "value": self.style.value(value.text, NEW)}
+                facts = {"who": who, "value": self._value(value, NEW)}
                 yield _Statement(_("added %(who)s: %(value)s"), facts)
         for rule, value in removed.items():
             removal = _Statement(_("removed %(what)s"), {"what": self._audience(rule.condition)})
@@ -298,6 +298,7 @@ class _Summarizer:
     def _with_value(self, statement: _Statement, value: DisplayValue) -> _Statement:
         """Add the value, without which “added gerd” could mean that he is in, or out."""
         written = self.style.value(shorten(value.text, MAX_RULE_VALUE))
+        written = self._with_count(written, value, MAX_RULE_VALUE)
         remark = self.style.fill(_("(rule value: %(value)s)"), value=written)
         return _Statement(f"{statement.template} %(remark)s", {**statement.facts, "remark": remark})
 
@@ -350,9 +351,13 @@ class _Summarizer:
         if by_item:
             yield from by_item
         elif parts := _long_difference(old.text, new.text, new.splitter):
-            yield _Statement("%(change)s", {"change": self.style.by_word(parts)})
+            yield _Statement(
+                "%(change)s", {"change": self._with_count(self.style.by_word(parts), new)}
+            )
         else:
             first, second = self.style.pair(old.text, new.text)
+            first = self._with_count(first, old)
+            second = self._with_count(second, new)
             change = self.style.between(
                 self._mark_default(old, first), self._mark_default(new, second)
             )
@@ -383,7 +388,10 @@ class _Summarizer:
         for template, kind, items in _added_and_removed(change.inserted, change.deleted):
             # Further items would be truncated anyway.
             written = self._write_items(setting, items[: self.style.width])
-            yield _Statement(template, {"what": self.style.value(written, kind)})
+            what = self.style.value(written, kind)
+            if len(written) > self.style.width:
+                what += count_remark(items)
+            yield _Statement(template, {"what": what})
 
     def _describe_order(
         self, setting: Setting[Any], old: DisplayValue, new: DisplayValue
@@ -417,6 +425,15 @@ class _Summarizer:
         if parts := _long_difference(old, new, split):
             return self.style.by_word(parts)
         return self.style.between(*self.style.pair(old, new))
+
+    def _value(self, value: DisplayValue, kind: str = SAME) -> str:
+        return self._with_count(self.style.value(value.text, kind), value)
+
+    def _with_count(self, written: str, value: DisplayValue, width: int | None = None) -> str:
+        """Add the size of a list that was cut to `width`, which defaults to that of the style."""
+        if value.items is None or len(value.text) <= (width or self.style.width):
+            return written
+        return self.style.fill("%(list)s%(count)s", list=written, count=count_remark(value.items))
 
     def _mark_default(self, value: DisplayValue, written: str) -> str:
         if not (value.is_default and self.style.marks_defaults):

@@ -2,10 +2,20 @@
 
 from __future__ import annotations
 
+from functools import partial
+from typing import Final
+
 from django.utils.translation import gettext as _
 
 from ..history.change_summary import Style, summarize
+from ..history.comparison import shown_items
+from ..live.setting_state import state_in
 from ..schema import display, display_text, setting_of, shorten
+from ..schema.formatting import count_remark
+
+WIDTHS_PER_LINE: Final = 4
+NARROWING: Final = 5
+"""If a line is too long, each of its values gets this many times less room."""
 
 
 def changed_value(
@@ -18,9 +28,12 @@ def changed_value(
     is_expiry: bool = False,
 ) -> str:
     """Describe the change between two encoded values. None stands for the default."""
-    style = Style(width=width)
-    sentence = summarize(name, old, new, style, is_temporary=is_temporary, is_expiry=is_expiry)
-    return shorten(sentence, 4 * width)
+    describe = partial(summarize, name, old, new, is_temporary=is_temporary, is_expiry=is_expiry)
+    line_length = WIDTHS_PER_LINE * width
+    sentence = describe(Style(width=width))
+    if len(sentence) > line_length:  # cutting the line would drop the counts of its last lists
+        sentence = describe(Style(width=width // NARROWING))
+    return shorten(sentence, line_length)
 
 
 def coming_value(name: str, present: str | None, new: str | None, width: int) -> str:
@@ -29,6 +42,8 @@ def coming_value(name: str, present: str | None, new: str | None, width: int) ->
     if len(shown) > width and shown != _displayed(name, present):
         return changed_value(name, present, new, width)
     line = shorten(shown, width)
+    if len(shown) > width and (items := shown_items(state_in(name, new))):
+        line += count_remark(items)
     if new is None and setting_of(name):
         return _("%(value)s (default)") % {"value": line}
     return line

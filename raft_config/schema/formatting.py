@@ -112,7 +112,8 @@ def brief(
     """Format a value for a sentence: on one line, and about `length` characters per value.
 
     A string of several words is quoted, to set it apart from the sentence. With `counts_items`, a
-    long list is written as its size. `describe` says whom a condition is for.
+    long list is written as its size; without, it is cut and gets its count. `describe` says whom a
+    condition is for.
     """
     if isinstance(value, Conditional):
         write_plain = partial(brief, setting, length=length, counts_items=counts_items)
@@ -138,6 +139,13 @@ def counted(setting: Setting, value: object, length: int) -> str:
 def size_in_words(count: int) -> str:
     text = ngettext("%(count)s item", "%(count)s items", count)
     return text % {"count": number_format(count, force_grouping=True)}
+
+
+def count_remark(items: Sequence[object]) -> str:
+    """What to append to a list that is cut: " (47 in all)". One long item needs no count."""
+    if len(items) <= 1:
+        return ""
+    return " " + _("(%s in all)") % number_format(len(items), force_grouping=True)
 
 
 def fits(setting: Setting, items: Sequence[object], length: int) -> bool:

@@ -6,11 +6,10 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Any, Final
 
-from django.utils.formats import number_format
 from django.utils.translation import gettext as _
 
 from .conditions.localized import all_of
-from .formatting import display
+from .formatting import count_remark, display
 from .list_changes import ListChange
 from .setting import Setting
 from .shortening import shorten
@@ -32,8 +31,7 @@ def few_items(items: Sequence[Any], write: Callable[[Sequence[Any]], str], lengt
     text = shorten(write(named), length)
     if len(named) == len(items):
         return text
-    count = _("(%s in all)") % number_format(len(items), force_grouping=True)
-    return f"{text}, … {count}"
+    return f"{text}, …{count_remark(items)}"
 
 
 def difference_in_words(setting: Setting[Any], change: ListChange) -> str:

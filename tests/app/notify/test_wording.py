@@ -3,23 +3,27 @@
 from __future__ import annotations
 
 import json
+import re
 from dataclasses import replace
 from datetime import datetime, timedelta, timezone
 
 import pytest
 from django.contrib.auth.models import User
 
-from raft_config import Setting, config
+from raft_config import Conditional, Setting, config
 from raft_config.conf import get_config
 from raft_config.exceptions import AwaitingApprovalError
 from raft_config.notify.messages import Message, messages
-from raft_config.notify.wording import changed_value
-from raft_config.schema import declared
+from raft_config.notify.wording import changed_value, coming_value
+from raft_config.schema import brief, declared
 from raft_config.state_machine import Note
+from raft_config.writing.planning.plan import ChangePlan
 
 from .conftest import SETTINGS, send
 
 DOMAINS = [f"spam-{number}.example.com" for number in range(20)]
+IDS = list(range(1000, 1500))
+SIZES = [100, 200, 300, 400, 500]
 TERMS = "We ship to all of Europe. " * 20
 LIMITS = {f"plan_{number}": {"seats": number} for number in range(30)}
 
@@ -33,7 +37,7 @@ LIMITS = {f"plan_{number}": {"seats": number} for number in range(30)}
             [*DOMAINS[:-2], *DOMAINS[:-3:-1]],
             (
                 '… "spam-17.example.com", [+ "spam-19.example.com", ]'
-                '"spam-18.example.com"[- , "spam-19.example.com"]'
+                '"spam-18.example.com"[- , "spam-19.example.com"] (20 in all)'
             ),
         ),
         (
@@ -55,6 +59,35 @@ def test_long_values_are_shown_by_what_differs(set_raft_config, old, new, said):
     kind = {str: "text", list: list[str], dict: "json"}[type(old)]
     set_raft_config(SETTINGS={"VALUE": Setting(old, type=kind)})
     assert changed_value("VALUE", None, declared()["VALUE"].encode(new), 300) == said
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "counts"),
+    [
+        ([], IDS, [500]),
+        (IDS, IDS[:100], [400]),
+        (IDS[:200], IDS[200:], [300, 200]),
+        (IDS, IDS, [500]),
+        (IDS, sorted(IDS, reverse=True), [500, 500]),
+        (None, IDS, [500]),
+        ([], Conditional([], {"staff": IDS}), [500]),
+        (Conditional([], {"user is a": IDS}), Conditional([], {"user is one of a, b": IDS}), [500]),
+        ([], Conditional([], {f"group is {size}": IDS[:size] for size in SIZES}), SIZES),
+        (IDS, IDS[1:], []),
+    ],
+    ids=["added", "removed", "both", "same", "order", "null", "rule", "edit", "rules", "not cut"],
+)
+def test_list_that_is_cut_has_its_count(configure, hook, old, new, counts):
+    configure(hook.target, declared={"IDS": Setting([0], type=list[int] | None)})
+    old_text, new_text = (ChangePlan({"IDS": value}).differences()[0].new for value in (old, new))
+    for describe in (changed_value, coming_value):
+        line = describe("IDS", old_text, new_text, 300)
+        assert re.findall(r"\((\d+) in all\)", line) == list(map(str, counts))
+
+
+def test_list_that_is_cut_in_a_consequence_has_its_count():
+    assert brief(Setting([], type=list[int]), IDS, 20) == "1000, 1001, 1002, 10… (500 in all)"
+    assert "500" not in brief(Setting([], type=list[int], secret=True), IDS, 2)
 
 
 def test_long_value_that_is_scheduled_is_compared_with_the_one_of_that_time(hook, configure):
