@@ -35,7 +35,7 @@ from ..writing.planning.undo import can_undo_schedule_change, is_too_late_to_und
 from .bylines import Byline, author_of, author_of_change, sentences_for, sentences_of_request
 from .differences import HtmlStyle
 from .times import moment, with_weekday, with_zone
-from .value_steps import ValueStep, coming_step, step_of
+from .value_steps import ValueStep, coming_step, proposed_step, step_of
 from .wording import MAX_NAMED
 
 RowKind = Literal["made", "planned", "cancelled", "running", "interrupted", "request"]
@@ -135,7 +135,9 @@ def request_rows(
             index=index,
             author=author_of(note, expected=expected),
             steps=[
-                step_of(name, None, request.texts[name]) for name in names if name in request.texts
+                proposed_step(name, request.texts[name], index)
+                for name in names
+                if name in request.texts
             ],
             number=request.number,
             labels=short_labels(names),
@@ -193,7 +195,7 @@ def scheduling_rows(plans: Iterable[Plan], user: Any) -> Iterator[ChangeRow]:
             kind="cancelled" if plan.is_cancelled else "planned",
             index=plan.index,
             author=author_of(plan.note, expected=sentences_for(plan.values)),
-            steps=[step_of(name, None, plan.values[name]) for name in names],
+            steps=[proposed_step(name, plan.values[name], plan.index) for name in names],
             may_change=permissions.may_change_all(user, pending.get(plan.index, ())),
             starts_at=moment(plan.apply_at),
             ends_at=moment(plan.expires_at),

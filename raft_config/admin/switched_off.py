@@ -37,13 +37,15 @@ def missed_changes(timeline: Timeline) -> list[Span]:
 def missed_in_words(missed: Sequence[Span]) -> str:
     """List the first few of these scheduled changes, each with its value and its times."""
     parts = []
+    previous = None
     for span in missed[:MAX_NAMED]:
         if span.until:
             text = _("%(value)s from %(start)s until %(end)s")
         else:
             text = _("%(value)s from %(start)s")
         times = period_in_words(span.start, span.until)
-        parts.append(text % {"value": BRIEF.quoted(span.state), **times})
+        parts.append(text % {"value": BRIEF.quoted(span.state, beside=previous), **times})
+        previous = span.state
     if more := len(missed[MAX_NAMED:]):
         parts.append(ngettext("and %(more)s more", "and %(more)s more", more) % {"more": more})
     return "; ".join(parts)

@@ -62,6 +62,7 @@ class Style:
     max_clauses: int = 10
     arrow: str = "→"
     marks_defaults: bool = True
+    begins_sentence: bool = True
     read_side: Callable[[str, str | None, WriteValue], Side] = side_of
     """A page with consecutive changes passes a function that decodes each version only once."""
     quotes_words: ClassVar[bool] = True
@@ -136,7 +137,9 @@ def summarize(
         clauses[style.max_clauses :] = [_Statement(text, {"more": str(more)})]
     # Only our own words get a capital letter, never a value.
     (template, facts), *others = clauses
-    sentence = style.fill(capfirst(template), **facts)
+    if style.begins_sentence:
+        template = capfirst(template)
+    sentence = style.fill(template, **facts)
     for template, facts in others:
         sentence = style.fill("%(all)s; %(next)s", all=sentence, next=style.fill(template, **facts))
     return sentence

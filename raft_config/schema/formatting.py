@@ -121,12 +121,16 @@ def brief(
             return write_plain(value.value)
         if setting.is_flag and not setting.is_secret:
             return flag_summary(value, describe)
-        return cases_summary(value, write_plain, describe)
+        return cases_summary(value, write_plain, describe, is_masked=setting.is_secret)
     if counts_items and (size := counted(setting, value, length)):
         return size
-    text = isolated(shorten(display(setting, value), length))
+    whole = display(setting, value)
+    text = isolated(shorten(whole, length))
+    if isinstance(value, list | tuple):
+        needs_count = len(whole) > length and not (counts_items or setting.is_secret)
+        return text + count_remark(value) if needs_count else text
     is_text = isinstance(plain_value(value), str) or bool(setting_labels(setting))
-    return quoted(text) if is_text and not isinstance(value, list | tuple) else text
+    return quoted(text) if is_text else text
 
 
 def counted(setting: Setting, value: object, length: int) -> str:

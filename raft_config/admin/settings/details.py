@@ -25,6 +25,8 @@ from ...rollouts.progress import RolloutStatus, status
 from ...schema import Conditional, Setting, display, display_text, for_everybody, label_of, shorten
 from ...schema.conditions.phrases import phrase
 from ...schema.formatting import counted
+from ...schema.list_changes import ListChange
+from ...schema.list_phrases import difference_in_words
 from ...state_machine import ChangeRequest, Value
 from ...writing.forecasting.missing_names import missing_names
 from ..bylines import Byline, author_of, author_of_change
@@ -142,7 +144,14 @@ class SettingDetails:
     @property
     def default_size(self) -> str:
         """The size of a default that would fill the page; else ""."""
-        return counted(self.setting, self.setting.default, MAX_UNSCROLLED)
+        size = counted(self.setting, self.setting.default, MAX_UNSCROLLED)
+        if not size or size != self.size:
+            return size
+        # The value's size stands beside it, and would look alike.
+        change = ListChange(present_value(self.setting, self.state), self.setting.default)
+        if change.is_empty:
+            return size
+        return f"{size} ({difference_in_words(self.setting, change)})"
 
     @property
     def length(self) -> int:

@@ -144,6 +144,8 @@ class RequestPage(SavingView):
         steps = [coming_step(*difference) for difference in differences]
         if not is_open:  # its row shows the other values, but only the size of a long list
             steps = [step for step in steps if step.long_list]
+            # The table names every item that differs, so the row need not repeat them.
+            row = replace(row, steps=[replace(step, proposed_at=0) for step in row.steps])
         return self.render(
             "request",
             _("Request %d") % change_request.number,

@@ -267,8 +267,9 @@ class Summary:
             text = _("%(value)s until %(end)s")
             if span.schedule_id != self.details.state.index:
                 text = _("%(value)s, interrupted now, goes on until %(end)s")
-            keep_label = _("Keep %s for good") % value
-            if value != self._wording.quoted(span.state):  # the text beside it has the names
+            plain_value = self._wording.quoted(span.state)  # the text beside it has the names
+            keep_label = _("Keep %s for good") % plain_value
+            if value != plain_value and not span.state.conditional:
                 keep_label = _("Keep this list for good")
             keep = ScheduleButton("cancel", keep_label)
             if self.end_now and self.end_now.number == span.schedule_id:
@@ -294,8 +295,9 @@ class Summary:
         )
 
     def _alternative_to(self, span: Span) -> SettingState | None:
-        """The list that a scheduled one replaces, or the one that follows a temporary list."""
-        if not isinstance(span.state.given, list | tuple):  # for speed: there may be a thousand
+        """The value that a scheduled one replaces, or the one that follows a temporary value."""
+        may_have_lists = isinstance(span.state.given, list | tuple | Conditional)
+        if not may_have_lists:  # for speed: there may be a thousand
             return None
         if span.start is None:
             returning = {end.schedule_id: end.returns for _value, end in self.details.state.running}

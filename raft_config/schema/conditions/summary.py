@@ -46,12 +46,19 @@ def flag_summary(flag: Conditional, describe: Audience = audience) -> str:
 
 
 def cases_summary(
-    conditional: Conditional, write: Callable[[Any], str], describe: Audience = audience
+    conditional: Conditional,
+    write: Callable[[Any], str],
+    describe: Audience = audience,
+    *,
+    is_masked: bool = False,
 ) -> str:
-    """Summarise a conditional value. With many or long values, only the base value is shown."""
+    """Summarise a conditional value.
+
+    Only the base value is shown if the values are many or long, or if different ones look alike.
+    """
     values = [conditional.value, *(value for _text, value in conditional.cases)]
     has_many = len(conditional.cases) > MAX_NAMED
-    if has_many or any(len(write(value)) > MAX_BESIDE for value in values):
+    if has_many or not _can_stand_together(values, write, is_masked=is_masked):
         line = ngettext(
             "%(value)s, and another value for %(who)s",
             "%(value)s, and other values for %(who)s",
@@ -66,6 +73,19 @@ def cases_summary(
         "cases": ", ".join(cases),
         "value": write(conditional.value),
     }
+
+
+def _can_stand_together(
+    values: Sequence[Any], write: Callable[[Any], str], *, is_masked: bool
+) -> bool:
+    texts = [write(value) for value in values]
+    if any(len(text) > MAX_BESIDE for text in texts):
+        return False
+    if is_masked:  # the summary must not reveal whether two secrets are equal
+        return True
+    # Two lists of the same size both read "27 items".
+    value_by_text = dict(zip(texts, values, strict=True))
+    return all(value_by_text[text] == value for text, value in zip(texts, values, strict=True))
 
 
 def _in_order(conditional: Conditional, write: Callable[[Any], str], describe: Audience) -> str:

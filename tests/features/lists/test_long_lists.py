@@ -10,7 +10,7 @@ from raft_config import Conditional, Setting, approvals, config
 from raft_config.history.change_summary import summarize
 from raft_config.history.comparison import shown_items
 from raft_config.live.setting_state import state_in
-from raft_config.schema import declared
+from raft_config.schema import brief, declared
 from raft_config.writing.planning.plan import ChangePlan
 from tests.app.admin.conftest import HISTORY, LIST, SCHEDULES, changed, moment, text_of
 from tests.app.approvals.conftest import filed
@@ -213,6 +213,75 @@ def test_each_scheduled_list_is_compared_with_the_one_before_it(editor):
     text = editor.text(page("BETA"))
     assert text.count(f"41 items (with {NEW}) from") == 2  # in the bar, and beside its buttons
     assert text.count(f"40 items (without {NAMES[0]}) from") == 2
+
+
+def menus(deploy, default=()):
+    deploy(MENU=Setting(list(default), type=list[str]))
+
+
+@pytest.mark.parametrize(
+    ("rules", "line"),
+    [
+        ({"staff": SWAPPED}, "40 items, and another value for staff"),
+        ({"staff": NAMES[1:], "10 %": SWAPPED[1:]}, "40 items, and other values for staff and"),
+        ({"staff": NAMES[1:]}, "39 items for staff, else 40 items"),
+        ({"staff": NAMES[1:], "10 %": NAMES[1:]}, "39 items for staff, 39 items for 10"),
+    ],
+)
+def test_different_lists_of_one_size_do_not_stand_side_by_side(deploy, editor, rules, line):
+    menus(deploy)
+    config.MENU = Conditional(NAMES, rules)
+    assert line in editor.text(LIST)
+    assert line in editor.text(page("MENU"))
+
+
+def test_summary_does_not_reveal_whether_two_secrets_are_equal():
+    secret = Setting("", secret=True)
+    equal, different = (brief(secret, Conditional("a", {"staff": value})) for value in "ab")
+    assert equal == different
+
+
+@pytest.mark.parametrize(
+    ("name", "value_with"),
+    [
+        ("MENU", lambda names: Conditional([], {"staff": names})),
+        ("CHAT", lambda names: on_for(f"user is one of {', '.join(names)}")),
+    ],
+    ids=["value", "condition"],
+)
+def test_scheduled_rule_is_told_from_the_present_one(deploy, editor, name, value_with):
+    menus(deploy)
+    config.set(name, value_with(NAMES))
+    config.set(name, value_with(SWAPPED), apply_at=in_days(1))
+    for url in (LIST, page(name), HISTORY):
+        assert NEW in editor.text(url).partition("Value and conditions")[0], url
+
+
+def test_history_tells_scheduled_and_requested_lists_from_the_list_of_that_time(deploy, editor):
+    config.BETA = NAMES
+    config.set("BETA", SWAPPED, apply_at=in_days(1))
+    config.set("BETA", ["first@example.org", *NAMES[1:]], apply_at=in_days(2))
+    config.BETA = []
+    history = editor.text(HISTORY)
+    assert f"40 items (with {NEW} and without {NAMES[-1]})" in history
+    assert f"40 items (with first@example.org and without {NAMES[0]})" in history
+
+
+def test_default_is_told_from_a_list_of_its_size(deploy, editor):
+    menus(deploy, default=NAMES)
+    config.MENU = SWAPPED
+    assert f"Default: 40 items (with {NAMES[-1]} and without {NEW})" in editor.text(page("MENU"))
+    config.MENU = NAMES
+    assert "Default: 40 items (" not in editor.text(page("MENU"))
+
+
+def test_changes_that_a_switch_off_hides_are_told_from_each_other(deploy, editor):
+    menus(deploy)
+    config.MENU = Conditional([], {"staff": ["a"]})
+    config.set("MENU", NAMES, apply_at=in_days(1), expires_at=in_days(2))
+    config.set("MENU", SWAPPED, apply_at=in_days(3), expires_at=in_days(4))
+    config.switch_off("MENU")
+    assert NEW in editor.text(LIST)
 
 
 def test_programs_get_the_items_as_before():
