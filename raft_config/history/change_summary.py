@@ -354,9 +354,8 @@ class _Summarizer:
         if by_item:
             yield from by_item
         elif parts := _long_difference(old.text, new.text, new.splitter):
-            yield _Statement(
-                "%(change)s", {"change": self._with_count(self.style.by_word(parts), new)}
-            )
+            change = self._with_count(self.style.by_word(parts), new)
+            yield _Statement("%(change)s", {"change": change})
         else:
             first, second = self.style.pair(old.text, new.text)
             first = self._with_count(first, old)
