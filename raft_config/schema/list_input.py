@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Sequence
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final
+
+from django.core.exceptions import ValidationError
 
 from .form_fields import is_factory
 from .labels import Labels, setting_labels
@@ -75,7 +79,12 @@ def from_variable(setting: DeclaredType[Any], text: str) -> str:
     """
     if not takes_items(setting) or is_json(text):
         return text
-    return written_items(setting, setting_labels(setting)).with_commas_as_separators(text)
+    items = written_items(setting, setting_labels(setting))
+    text = items.with_commas_as_separators(text)
+    with suppress(ValidationError):  # `Setting.parse` reports it, and hides a secret
+        if items.is_table(text):  # nobody puts a table into a variable
+            return json.dumps(items.parse_lines(text))
+    return text
 
 
 def without_empty_word(setting: DeclaredType[Any], text: str) -> str:

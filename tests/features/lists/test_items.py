@@ -361,6 +361,38 @@ def test_dash_reads_the_items_from_a_pipe_as_a_spreadsheet_saves_them(monkeypatc
     assert who_has("CHAT") == ["ann", "cyd"]
 
 
+@pytest.mark.parametrize("words", [["BETA"], ["IDS"], ["--attribute=user", "CHAT"]])
+def test_empty_cell_of_a_column_is_an_empty_row(monkeypatch, words):
+    def pipe(text, action):
+        monkeypatch.setattr("sys.stdin", Stdin(text))
+        return run(action, *words, "-")
+
+    def items():
+        with_flag = [user for user in ("7", "12", "") if config.context(user=user).CHAT]
+        return [*config.BETA, *map(str, config.IDS), *with_flag]
+
+    assert pipe('7\n""\n12\n', "add").code == 0
+    assert items() == ["7", "12"]
+    assert pipe('""\n7\n', "remove").code == 0
+    assert items() == ["12"]
+    assert pipe('""\n', "add").code == 1  # as from a variable that is not set
+
+
+def test_empty_item_of_a_list_can_be_removed_through_a_pipe(monkeypatch):
+    config.set("BETA", ["ann", "", "ben"])
+    monkeypatch.setattr("sys.stdin", Stdin('ann\n""\n'))
+    run("remove", "BETA", "-")
+    assert config.BETA == ["ben"]
+
+
+@pytest.mark.parametrize("words", [["set", "IDS"], ["add", "--attribute=user", "CHAT"]])
+@pytest.mark.parametrize("table", ['"1001","5"\r\n"1002","12"\r\n', "1001|5\n1002|12\n"])
+def test_piped_table_changes_nothing(monkeypatch, words, table):
+    monkeypatch.setattr("sys.stdin", Stdin(table))
+    assert "This has several columns" in run(*words, "-").error
+    assert not history.latest()
+
+
 @pytest.mark.parametrize("piped", ["", "\r\n\r\n"])
 def test_empty_pipe_is_refused_and_says_how_to_write_a_dash(monkeypatch, piped):
     monkeypatch.setattr("sys.stdin", Stdin(piped))
