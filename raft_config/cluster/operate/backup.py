@@ -127,6 +127,13 @@ def encode_backup(backup: Backup) -> Iterator[bytes]:
 def decode_backup(file: BinaryIO) -> Backup:
     """Check a backup, and copy it to a temporary file. Raises InvalidBackupError, OSError."""
     first_line = _read_header(file)
+    if b"\r" in first_line:
+        raise InvalidBackupError(
+            noop(
+                "The line ends of the backup were changed, so its checksum is wrong. Copy it again "
+                "in binary mode, or convert its line ends back to LF. Nothing was changed."
+            )
+        )
     is_backup = bool(first_line)
     data = Spool(_read_line(file) if is_backup else ())
     last_line = file.read(PIECE_BYTES)

@@ -100,6 +100,20 @@ def test_backup_that_was_cut_off_is_refused(written):
         decoded(encoded(take_backup(written))[:-80])
 
 
+@pytest.mark.parametrize("line_end", [b"\r\n", b"\r", b"\r\r\n"])
+def test_backup_with_other_line_ends_is_refused_until_they_are_converted_back(written, line_end):
+    backup = take_backup(written)
+    changed = encoded(backup).replace(b"\n", line_end)
+    with pytest.raises(InvalidBackupError, match=r"line ends of the backup .* back to LF"):
+        decoded(changed)
+    assert decoded(changed.replace(line_end, b"\n")) == backup
+
+
+def test_what_the_project_prints_before_a_backup_may_have_any_line_ends(written):
+    backup = take_backup(written)
+    assert decoded(b"Starting\r\nLoading\r" + encoded(backup)) == backup
+
+
 def test_backup_of_another_format_is_refused(written):
     content = encoded(take_backup(written)).rsplit(b"sha256", 1)[0]
     content = content.replace(b'backup":1', b'backup":2')
