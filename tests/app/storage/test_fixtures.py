@@ -1,15 +1,23 @@
 """A dump of the database that Django's `loaddata` loads into a node with other values."""
 
+from dataclasses import replace
+
 import pytest
+from django.apps import apps
+from django.contrib.auth.models import Group
+from django.core import serializers
 from django.core.management import CommandError, call_command
 
 from raft_config import config
 from raft_config.cluster.report.finding_types import Level
 from raft_config.cluster.report.verify import verify
 from raft_config.conf import get_config
+from raft_config.core.state import Follower, Lag
 from raft_config.models import Change, Node, StoredValue
 from raft_config.schema import Setting, declared
 from raft_config.storage.local.version_file import VersionFile
+from raft_config.storage.node_row import encode_state
+from raft_config.storage.queries import poll_node
 
 from ...support.peers import elect, put
 from ...support.single_node import let_a_second_pass
@@ -29,9 +37,9 @@ def configured(set_raft_config, tmp_path):
 def dump(tmp_path):
     """The path of a dump; `dumpdata` has written the present state to it when this is called."""
 
-    def write():
+    def write(label="raft_config"):
         path = str(tmp_path / "dump.json")
-        call_command("dumpdata", "raft_config", output=path, verbosity=0)
+        call_command("dumpdata", label, output=path, verbosity=0)
         return path
 
     return write
@@ -80,6 +88,99 @@ def test_member_whose_database_is_loaded_into_an_empty_one_stays_the_same(one_of
     elect(one_of_three)
     one_of_three.close()  # a late reply of a peer would create the row again
     path, before = dump(), one_of_three.state.incarnation
+    call_command("flush", interactive=False, verbosity=0)
+    call_command("loaddata", path, verbosity=0)
+    assert Node.objects.get().incarnation == before
+
+
+def test_fixture_of_the_values_reaches_this_process_and_the_others(node, dump):
+    config.set("LIMIT", 20)
+    path = dump("raft_config.StoredValue")
+    config.update({"LIMIT": 30, "GREETING": "not in the fixture"})
+    other_process = VersionFile(get_config())
+    seen, polled = other_process.token(), poll_node("default").identity
+
+    call_command("loaddata", path, verbosity=0)
+
+    assert (config.LIMIT, config.GREETING) == (20, "not in the fixture")
+    assert other_process.token() != seen
+    assert poll_node("default").identity != polled  # by a process on another machine
+    config.set("LIMIT", 40)
+    assert config.LIMIT == 40
+
+
+def test_fixture_of_the_values_reaches_the_processes_of_a_new_site(node, dump):
+    config.set("LIMIT", 20)
+    path = dump("raft_config.StoredValue")
+    call_command("flush", interactive=False, verbosity=0)
+    assert config.LIMIT == 10
+    polled = poll_node("default").identity
+
+    call_command("loaddata", path, verbosity=0)
+
+    assert config.LIMIT == 20
+    assert poll_node("default").identity != polled
+    config.set("LIMIT", 40)
+    assert config.LIMIT == 40
+
+
+@pytest.fixture
+def load_row(tmp_path):
+    """Load a fixture with a group, and then one row of the named model of ours."""
+
+    def load(model_name):
+        model = apps.get_model("raft_config", model_name)
+        required = [field for field in model._meta.fields if field.get_default() is None]
+        row = model(**{field.name: 1 for field in required} | {model._meta.pk.name: 1})
+        path = tmp_path / "row.json"
+        path.write_text(serializers.serialize("json", [Group(pk=1, name="first"), row]))
+        call_command("loaddata", path, verbosity=0)
+
+    return load
+
+
+def test_member_refuses_a_fixture_of_any_table_but_those_for_reports(one_of_three, load_row):
+    elect(one_of_three)
+    for_reports = {"Event", "RolloutCounts", "Sample"}
+    names = {model.__name__ for model in apps.get_app_config("raft_config").get_models()}
+    before = one_of_three.storage.digest()
+    for name in names - for_reports:
+        with pytest.raises(CommandError, match="--exclude raft_config"):
+            load_row(name)
+    assert one_of_three.storage.digest() == before
+    assert not Group.objects.exists()
+    for name in for_reports:
+        load_row(name)
+    assert Group.objects.exists()
+
+
+def test_node_with_peers_refuses_a_fixture_before_its_first_start(raft_settings, load_row):
+    with pytest.raises(CommandError, match="member of a cluster"):
+        load_row("StoredValue")
+    assert not Node.objects.exists()
+
+
+def begin_replaying(node):
+    """The first entries of a grown cluster's log name only the node that has founded it."""
+    state = node.state
+    lag = Lag(state.last_log_index + 50, since=None)
+    replaying = replace(state, role=Follower(election_deadline=0.0, lag=lag))
+    Node.objects.update(**encode_state(replaying))
+
+
+@pytest.mark.parametrize("label", ["raft_config", "raft_config.StoredValue"])
+def test_node_that_replays_the_log_is_a_member(node, dump, label):
+    config.set("LIMIT", 20)
+    path = dump(label)
+    begin_replaying(node)
+    with pytest.raises(CommandError, match="member of a cluster"):
+        call_command("loaddata", path, verbosity=0)
+
+
+def test_replaying_node_whose_database_is_loaded_into_an_empty_one_stays_the_same(node, dump):
+    config.set("LIMIT", 20)
+    begin_replaying(node)
+    path, before = dump(), node.state.incarnation
     call_command("flush", interactive=False, verbosity=0)
     call_command("loaddata", path, verbosity=0)
     assert Node.objects.get().incarnation == before

@@ -8,7 +8,7 @@ from raft_config.core.configuration import Configuration, Member
 from raft_config.core.events import Receive, Tick
 from raft_config.core.log import Entry
 from raft_config.core.messages import AppendEntries, Envelope
-from raft_config.core.state import Follower
+from raft_config.core.state import Follower, Lag
 from raft_config.exceptions import InvariantViolatedError, UnknownCommandError
 from raft_config.models import LogEntry, SnapshotChunk, StoredValue
 from raft_config.models import Member as MemberRow
@@ -192,6 +192,12 @@ def test_only_a_single_node_that_has_stored_nothing_may_take_another_id():
     begin_from_backup("default", founder(), [EMPTY_SNAPSHOT])
     assert may_take_another_id("default")
     StoredValue.objects.create(name="LIMIT", text="1", index=9)
+    assert not may_take_another_id("default")
+
+
+def test_node_that_replays_the_log_may_not_take_another_id():
+    replaying = replace(founder(), role=Follower(0.0, lag=Lag(50, since=None)))
+    begin_from_backup("default", replaying, [EMPTY_SNAPSHOT])
     assert not may_take_another_id("default")
 
 

@@ -91,8 +91,10 @@ def test_backup_is_restored_when_copied_again_and_an_export_is_imported(
     content = backup.read_bytes()
     copy.write_bytes(content[:-100])
     assert "its end is missing" in refusal(alone, "a", *restore("a", copy))
-    copy.write_bytes(content.replace(b"\n", b"\r\n"))  # copied as text
+    copy.write_bytes(content.replace(b"old", b"odd"))
     assert "its checksum is wrong" in refusal(alone, "a", *restore("a", copy))
+    copy.write_bytes(content.replace(b"\n", b"\r\n"))  # copied as text
+    assert "line ends of the backup were changed" in refusal(alone, "a", *restore("a", copy))
     await_value(alone, "new")
     copy.write_bytes(content)
     alone.do("a", *restore("a", copy))
@@ -118,12 +120,16 @@ def test_member_loads_a_dump_without_the_settings_and_imports_those(
     alone: Cluster, tmp_path: Path
 ) -> None:
     dump, export = str(tmp_path / "dump.json"), str(tmp_path / "export.json")
+    values = str(tmp_path / "values.json")
     alone.do("a", "dumpdata", "--output", dump)
+    alone.do("a", "dumpdata", "raft_config.StoredValue", "--output", values)
     alone.do("a", "raft_config", "export", "--with-secrets", "--output", export)
     alone.grow_by(1)
     change(alone, "a", "new")
     await_one_cluster(alone, "new")
     assert "cannot be loaded from a dump" in refusal(alone, "b", "loaddata", dump)
+    for node_id in ("a", "b"):
+        assert "cannot be loaded from a dump" in refusal(alone, node_id, "loaddata", values)
     alone.do("b", "loaddata", dump, "--exclude", "raft_config")
     alone.do("b", "raft_config", "import", export)
     await_one_cluster(alone, "old")
