@@ -3,6 +3,8 @@
 If one of them gets a message, take it off the list. django-ninja is in `test_ninja.py`.
 """
 
+import contextvars
+import functools
 import re
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -153,6 +155,19 @@ def test_thread_needs_the_request():
 
     show(read)
     assert texts("ada") == ["(False, True)"]
+
+
+@pytest.mark.parametrize(("inherits", "for_bob"), [(True, "True"), (False, "False")])
+def test_pool_must_not_inherit_the_context_of_its_first_request(inherits, for_bob):
+    """PYTHON_THREAD_INHERIT_CONTEXT chooses between these two contexts for a new thread."""
+
+    @functools.cache
+    def context_of_thread():
+        return contextvars.copy_context() if inherits else contextvars.Context()
+
+    with ThreadPoolExecutor(1) as pool:
+        show(lambda _request: pool.submit(context_of_thread().run, lambda: config.NEW).result())
+        assert texts("ada", "bob")[1] == for_bob
 
 
 def read_for_ada():
