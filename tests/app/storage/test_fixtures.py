@@ -154,9 +154,14 @@ def test_member_refuses_a_fixture_of_any_table_but_those_for_reports(one_of_thre
     assert Group.objects.exists()
 
 
-def test_node_with_peers_refuses_a_fixture_before_its_first_start(raft_settings, load_row):
-    with pytest.raises(CommandError, match="member of a cluster"):
+def test_node_with_peers_only_warns_of_a_fixture_before_its_first_start(
+    raft_settings, load_row, caplog
+):
+    """A data migration may load the same one on every node."""
+    for _ in range(2):
         load_row("StoredValue")
+    assert caplog.text.count("The other nodes will not get the settings in this fixture") == 2
+    assert StoredValue.objects.exists()
     assert not Node.objects.exists()
 
 
