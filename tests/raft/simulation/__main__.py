@@ -24,6 +24,7 @@ def main() -> int:
     )
     parser.add_argument("--rests", action="store_true", help="let idle clusters rest")
     parser.add_argument("--fetches", action="store_true", help="let nodes fetch, and disks fill")
+    parser.add_argument("--past", action="store_true", help="begin alone, restore, grow and shrink")
     options = parser.parse_args()
     counts: Counter[str] = Counter()
     failed: list[FailedSeedError] = []
@@ -39,6 +40,7 @@ def main() -> int:
                 rollbacks=options.rollbacks,
                 rests=options.rests,
                 fetches=options.fetches,
+                past=options.past,
             )
         except FailedSeedError as error:
             failed.append(error)

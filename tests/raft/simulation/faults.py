@@ -10,7 +10,6 @@ from __future__ import annotations
 import random
 from collections.abc import Callable
 
-from raft_config.core.effects import Accepted
 from raft_config.core.events import (
     AddLearner,
     AllowLeadership,
@@ -33,7 +32,6 @@ class Faults:
 
     def __init__(self, world: World) -> None:
         self.world = world
-        self.wiped: set[str] = set()
         self._kinds: list[Callable[[], str]] = [
             self._power_cut,
             self._power_cut,
@@ -54,9 +52,11 @@ class Faults:
         ]
         if world.knobs.clock_faults:
             self._kinds += [self._jump_clock, self._drift_clock]
-        if world.knobs.membership_changes:
+        if world.knobs.membership_changes and world.has_past:
+            self._kinds += [self._promote, self._move]  # `past.Operator` adds and removes
+        elif world.knobs.membership_changes:
             self._kinds += [self._add, self._add, self._remove, self._promote, self._move]
-        if world.knobs.wipes:
+        if world.knobs.wipes or world.has_past:
             self._kinds += [self._wipe] * 5
         if world.fetches:
             self._kinds += [self._fill_disk] * 2
@@ -134,16 +134,16 @@ class Faults:
             return ""
         sim = self._any_node()
         voters = leader.node.state.configuration.voters
-        if sim.node_id not in voters or 2 * (len(self.wiped) + 1) >= len(voters):
+        if sim.node_id not in voters or 2 * (len(world.wiped) + 1) >= len(voters):
             return ""
         if not all(_knows(other, sim) for other in world.nodes.values() if other is not sim):
             return ""
-        self.wiped.add(sim.node_id)
+        world.wiped.add(sim.node_id)
         self._empty(sim)
         return "wipes"
 
     def _empty(self, sim: SimNode) -> None:
-        self.world.start_node(sim.node_id, self.world.first_ids, life=sim.life + 1)
+        self.world.replace_database(sim.node_id)
         self.world.schedule(self.world.rng.uniform(1, 5), self._replace, sim.node_id)
 
     def _copy(self, _: object) -> None:
@@ -164,8 +164,10 @@ class Faults:
         if world.is_calm or leader is None or not _is_settled(world, leader):
             return
         voters = leader.node.state.configuration.voters
-        is_intact = world.is_current(sim) and sim.node_id not in self.wiped
-        if not is_intact or 2 * (len(self.wiped) + 1) >= len(voters):
+        is_intact = world.is_current(sim) and sim.node_id not in world.wiped
+        if not is_intact or 2 * (len(world.wiped) + 1) >= len(voters):
+            return
+        if copy.state.is_only_voter:  # it asks nobody, so only the file of saves can reveal it
             return
         incarnation, saves = copy.state.incarnation, copy.state.durable_saves
         others = [other for other in world.nodes.values() if other is not sim]
@@ -174,7 +176,7 @@ class Faults:
             and other.storage.durable_state.peer_saves.get(incarnation, 0) > saves
             for other in others
         ):
-            self.wiped.add(sim.node_id)
+            world.wiped.add(sim.node_id)
             world.roll_back(sim, copy, terms)
             world.counts["rollbacks"] += 1
             world.note(sim.node_id, "rolled back")
@@ -183,15 +185,15 @@ class Faults:
     def _replace(self, node_id: str) -> None:
         """The operator's remedy for a wiped node: remove it, then add it again."""
         sim, leader = self.world.nodes[node_id], self.world.leader()
-        if leader is not None and node_id in self.wiped:
+        if leader is not None and node_id in self.world.wiped:
             member = leader.node.state.configuration.by_id.get(node_id)
             incarnation = sim.node.state.incarnation
             if member is None:
-                self._operate(leader, AddLearner(node_id, incarnation=incarnation))
+                self.world.operate(leader, AddLearner(node_id, incarnation=incarnation))
             elif member.incarnation != incarnation:
-                self._operate(leader, Remove(node_id))
+                self.world.operate(leader, Remove(node_id))
             elif leader.node.state.configuration.index <= leader.node.state.commit_index:
-                self.wiped.discard(node_id)
+                self.world.wiped.discard(node_id)
                 self.world.counts["replaced"] += 1
                 return
         self.world.schedule(1.0, self._replace, node_id)
@@ -259,16 +261,10 @@ class Faults:
 
     # -- operators
 
-    def _operate(self, sim: SimNode, event: Event) -> bool:
-        if not sim.is_up or self.world.now < sim.paused_until:
-            return False
-        effects = self.world.handle(sim, event)
-        return any(isinstance(effect, Accepted) for effect in effects)
-
     def _change(self, event: Event) -> str:
         """Ask a node that believes to lead; only accepted changes count."""
         leaders = [sim for sim in self.world.nodes.values() if sim.node.is_leader]
-        if leaders and self._operate(self.world.rng.choice(leaders), event):
+        if leaders and self.world.operate(self.world.rng.choice(leaders), event):
             return "membership changes"
         return ""
 
@@ -281,8 +277,7 @@ class Faults:
         if absent:
             node_id = self.world.rng.choice(absent)
         elif len(self.world.nodes) < MAX_NODES:
-            node_id = chr(ord("a") + len(self.world.nodes))
-            self.world.start_node(node_id, [])
+            node_id = self.world.start_next_node().node_id
         else:
             return ""
         return self._change(AddLearner(node_id, promote=self.world.rng.random() < 0.7))
@@ -292,7 +287,7 @@ class Faults:
         if leader is None or len(leader.node.state.configuration.voters) <= 2:
             return ""
         members = list(leader.node.state.configuration.by_id)
-        if self.wiped:  # taking a voter away as well could leave no majority
+        if self.world.wiped:  # taking a voter away as well could leave no majority
             return ""
         if self.world.rng.random() < 0.3:
             return self._change(Remove(leader.node_id))
@@ -314,20 +309,20 @@ class Faults:
         if is_drained != is_unreachable and dice.random() < 0.8:  # mostly the one there is
             concerns_drain = is_drained
         if concerns_drain:
-            self._operate(sim, Drain(drained=not is_drained))
+            self.world.operate(sim, Drain(drained=not is_drained))
             return "drains"
-        self._operate(sim, AllowLeadership(allowed=is_unreachable))
+        self.world.operate(sim, AllowLeadership(allowed=is_unreachable))
         return "unreachable"
 
     def _transfer(self) -> str:
         leader = self.world.leader()
         if leader is None:
             return ""
-        self._operate(leader, TransferLeadership(self._any_node().node_id))
+        self.world.operate(leader, TransferLeadership(self._any_node().node_id))
         return "transfers"
 
     def _snapshot(self) -> str:
-        self._operate(self._any_node(), TakeSnapshot())
+        self.world.operate(self._any_node(), TakeSnapshot())
         return "snapshots asked"
 
 

@@ -49,6 +49,8 @@ class Invariants:
         self.commit_terms: dict[int, int] = {}
         """The term of the leader that committed an index, which may be above the entry's own."""
         self.last_committed = 0
+        self.configuration = Configuration()
+        """The latest one that is committed."""
         self.results: dict[int, Any] = {}
         self.terms: dict[str, list[int]] = {}
         """Per node the terms of its log by index, from 0; compacted ones included."""
@@ -65,6 +67,20 @@ class Invariants:
         """A node has an older copy of its database, with a log of these terms."""
         self.former_terms[node.node_id] = self.terms[node.node_id]
         self.terms[node.node_id] = terms
+
+    def restore(self, node: MemoryNode, entries: Sequence[Entry]) -> None:
+        """A node begins with a backup of all that is committed, and these entries after it.
+
+        Its snapshot takes one more index, which counts as a committed change of members.
+        """
+        state = node.state
+        index, term = state.snapshot_index, state.current_term
+        self._note_committed(Entry(index, term, configuration=state.configuration), term)
+        self.last_committed = index
+        self.terms[node.node_id] = self._committed_terms(index)
+        for entry in entries:
+            self._check_entry(entry, term)
+            self.terms[node.node_id].append(entry.term)
 
     def check(
         self,
@@ -270,7 +286,16 @@ class Invariants:
         for configuration in (node.state.configuration, node.state.previous_configuration):
             require(configuration == meta.configuration, "Members not in the snapshot", node.state)
         # By Log Matching what precedes a committed entry is the same everywhere.
-        self.terms[node.node_id] = [0, *(self.committed[i].term for i in range(1, index + 1))]
+        self.terms[node.node_id] = self._committed_terms(index)
+
+    def _committed_terms(self, last_index: int) -> list[int]:
+        return [0, *(self.committed[index].term for index in range(1, last_index + 1))]
+
+    def _note_committed(self, entry: Entry, leader_term: int) -> None:
+        self.committed[entry.index] = entry
+        self.commit_terms[entry.index] = leader_term
+        if entry.configuration is not None:
+            self.configuration = entry.configuration
 
     def _check_commit(
         self, node: MemoryNode, before: NodeState, after: NodeState, disks: Mapping[str, MemoryNode]
@@ -281,8 +306,8 @@ class Invariants:
             if known is None:
                 leads = before.is_leader or after.is_leader
                 require(leads, "A follower committed what no leader did", after, index)
-                self.committed[index] = self.entries[index, terms[index]][0]
-                self.commit_terms[index] = (after if after.is_leader else before).current_term
+                entry, _ = self.entries[index, terms[index]]
+                self._note_committed(entry, (after if after.is_leader else before).current_term)
             else:
                 require(known.term == terms[index], "Two entries committed at", index, known, after)
         if after.commit_index > self.last_committed:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import random
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from raft_config.core.settings import RaftSettings
 
@@ -74,3 +74,17 @@ def draw_settings(rng: random.Random) -> RaftSettings:
         trailing_entries=rng.choice((0, 3, 20)),
         snapshot_chunk_bytes=rng.choice((100, 1_000)),
     )
+
+
+def draw_long_log(rng: random.Random, knobs: Knobs) -> Knobs:
+    """Let most worlds compact as rarely as a real site does, so that the log keeps the past."""
+    if rng.random() < 0.25:
+        return knobs
+    defaults = RaftSettings()
+    settings = replace(
+        knobs.settings,
+        snapshot_entries=defaults.snapshot_entries,
+        snapshot_bytes=defaults.snapshot_bytes,
+        trailing_entries=rng.choice((knobs.settings.trailing_entries, defaults.trailing_entries)),
+    )
+    return replace(knobs, settings=settings)

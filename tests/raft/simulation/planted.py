@@ -58,6 +58,10 @@ class Bug:
     """Whether nodes fetch their messages, and disks fill."""
     paper_test: str = ""
     """The test that catches it ("module:function"), where the simulator would need too long."""
+    past: bool = False
+    """Whether the cluster has grown, shrunk and been restored, and its nodes are replaced."""
+    harm: str = ""
+    """The rule that it must break, if no other failure may count."""
 
 
 @contextmanager
@@ -331,6 +335,15 @@ BUGS = [
         election.may_campaign,
         "state.drained or not state.may_lead",
         "not state.may_lead",
+    ),
+    Bug(
+        "a node campaigns while it replays the log",
+        election.may_campaign,
+        " or state.is_replaying",
+        "",
+        past=True,
+        harm="A leader lacks a committed entry",
+        seeds=200,
     ),
     Bug(
         "a leader without a majority stays",

@@ -16,14 +16,14 @@ def check_rest(world: World) -> None:
     for sim in world.nodes.values():  # with a clock that runs fast, a follower never waits enough
         shown, sim.clock_rate = sim.now, 1.0
         sim.clock_offset = shown - world.now
-    _run_for(world, world.knobs.longest_delay_seconds + 5)  # late messages, scheduled changes
+    world.run_for(world.knobs.longest_delay_seconds + 5)  # late messages, scheduled changes
     leader = world.leader()
     require(leader is not None, "No leader in a calm world", world.now)
     assert leader is not None
     settings = world.knobs.settings
     for _ in range(2):  # the operator may still be adding a node
         followers = _followers(world, leader)
-        _run_for(world, 2 * (settings.rest_interval_seconds + settings.election_timeout_seconds))
+        world.run_for(2 * (settings.rest_interval_seconds + settings.election_timeout_seconds))
     configuration = leader.node.state.configuration
     # A node that was added and has never answered may have an earlier release.
     unknown = [
@@ -64,7 +64,7 @@ def _check_quiet(world: World, leader: SimNode, followers: list[SimNode]) -> Non
     nodes = [leader, *followers]
     require(all(peer.node.state.is_resting for peer in nodes), "An idle node is awake", world.now)
     before, rounds = world.counts["messages"], 4
-    _run_for(world, rounds * interval)
+    world.run_for(rounds * interval)
     sent, peers = world.counts["messages"] - before, len(leader.node.state.configuration.by_id) - 1
     require(sent <= 2 * peers * (rounds + 1), "Too many messages during a rest", sent)
 
@@ -75,7 +75,7 @@ def _check_cut_off_follower(world: World, leader: SimNode, follower: SimNode) ->
     world.cut_links |= {(leader.node_id, follower.node_id), (follower.node_id, leader.node_id)}
     if world.rest_rng.random() < 0.5:
         world.handle(follower, Wake())
-    _run_for(world, 3 * world.knobs.settings.rest_interval_seconds + 5)
+    world.run_for(3 * world.knobs.settings.rest_interval_seconds + 5)
     is_same = leader.node.is_leader and leader.node.state.current_term == term
     require(is_same, "A follower that was cut off deposed the leader", leader.node.state)
     world.counts["followers cut off at rest"] += 1
@@ -87,9 +87,9 @@ def _check_failover(world: World, leader: SimNode, voters: list[SimNode]) -> Non
     leader.is_up = False
     longest = 2 * settings.election_timeout_seconds + 2 * world.knobs.tick_gap_seconds
     if world.rest_rng.random() < 0.5:
-        _run_for(world, 2 * world.knobs.delay_seconds)  # its last heartbeat may be on its way
+        world.run_for(2 * world.knobs.delay_seconds)  # its last heartbeat may be on its way
         world.handle(world.rest_rng.choice(voters), Wake())
-        _run_for(world, 2 * world.knobs.delay_seconds)
+        world.run_for(2 * world.knobs.delay_seconds)
         require(not any(peer.node.state.is_resting for peer in voters), "Not woken", world.now)
     else:
         longest += settings.rest_interval_seconds + settings.election_timeout_seconds
@@ -100,13 +100,6 @@ def _check_failover(world: World, leader: SimNode, voters: list[SimNode]) -> Non
     _run_until(world, is_given_up, longest, "A dead leader is still followed")
     _run_until(world, lambda: world.leader() is not None, 10, "No new leader after a rest")
     world.counts["leaders stopped at rest"] += 1
-
-
-def _run_for(world: World, seconds: float) -> None:
-    end = world.now + seconds
-    world.schedule(seconds, lambda _: None, None)
-    while world.now < end:
-        world.run_step()
 
 
 def _run_until(world: World, condition: Callable[[], bool], seconds: float, problem: str) -> None:

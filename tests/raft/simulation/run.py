@@ -11,6 +11,7 @@ from .clients import Clients
 from .faults import Faults
 from .invariants import BrokenInvariantError, require
 from .linearizability import Operation, check
+from .past import Operator
 from .resting import check_rest
 from .world import SimMachine, SimNode, World
 
@@ -33,15 +34,16 @@ class FailedSeedError(AssertionError):
     """A seed that broke something: how to run it again, and its last steps."""
 
     def __init__(self, world: World, nodes: int, steps: int, error: BaseException) -> None:
-        rollbacks = " --rollbacks" if world.has_rollbacks else ""
-        rests = " --rests" if world.rests else ""
-        rests += " --fetches" if world.fetches else ""
+        options = " --rollbacks" if world.has_rollbacks else ""
+        options += " --rests" if world.rests else ""
+        options += " --fetches" if world.fetches else ""
+        options += " --past" if world.has_past else ""
         trace = "\n".join("  " + " ".join(str(part)[:300] for part in line) for line in world.trace)
         super().__init__(
             f"Seed {world.seed} failed after {world.steps} steps at {world.now:.3f} s:\n"
             f"  {type(error).__name__}: {error}\n"
             f"Run it again: python -m tests.raft.simulation "
-            f"--first {world.seed} --seeds 1 --nodes {nodes} --steps {steps}{rollbacks}{rests}\n"
+            f"--first {world.seed} --seeds 1 --nodes {nodes} --steps {steps}{options}\n"
             f"The last steps:\n{trace}"
         )
         self.seed = world.seed
@@ -57,22 +59,32 @@ def run_seed(
     rollbacks: bool = False,
     rests: bool = False,
     fetches: bool = False,
+    past: bool = False,
 ) -> Report:
     """Run one world for so many steps, let it heal, and judge it. Raises FailedSeedError.
 
     Half the worlds have scheduled changes, unless `schedules` says which. With `rollbacks`,
     databases are replaced by older copies of themselves. With `rests`, the cluster rests whenever
     the clients pause. With `fetches`, nodes ask for their messages out of turn, and disks fill.
+    With `past`, the cluster has a history before those steps, and an operator keeps changing it.
     """
     world = World(
-        seed, nodes, schedules=schedules, rollbacks=rollbacks, rests=rests, fetches=fetches
+        seed,
+        nodes,
+        schedules=schedules,
+        rollbacks=rollbacks,
+        rests=rests,
+        fetches=fetches,
+        past=past,
     )
-    clients = Clients(world)
-    faults = Faults(world)
     try:
-        while world.steps < steps:
+        if past:
+            Operator(world, nodes).make_past()
+        clients = Clients(world)
+        Faults(world)  # it schedules itself
+        for _ in range(steps):
             world.run_step()
-        _heal(world, clients, faults)
+        _heal(world, clients)
         _judge(world, clients)
         if fetches:
             _check_full_leader(world)
@@ -88,12 +100,12 @@ def run_seed(
     return Report(seed, world.steps, world.trace_hash, world.counts)
 
 
-def _heal(world: World, clients: Clients, faults: Faults) -> None:
+def _heal(world: World, clients: Clients) -> None:
     """Stop all faults (perhaps leave a minority down); wait for a leader and for equality."""
     clients.give_up_all()
     world.is_calm = True
     world.cut_links.clear()
-    down = _minority(world, faults) if world.knobs.leaves_minority_down else set()
+    down = _minority(world) if world.knobs.leaves_minority_down else set()
     for sim in world.nodes.values():
         sim.paused_until = sim.undriven_until = sim.full_until = 0.0
         if sim.node_id in down:
@@ -141,11 +153,11 @@ def _check_full_leader(world: World) -> None:
     world.counts["full leaders replaced"] += 1
 
 
-def _minority(world: World, faults: Faults) -> set[str]:
+def _minority(world: World) -> set[str]:
     """Voters that may stay down for good: fewer than half, the wiped ones counted."""
     leader = max(world.nodes.values(), key=lambda sim: sim.node.state.configuration.index)
     voters = sorted(leader.node.state.configuration.voters)
-    spare = (len(voters) - 1) // 2 - len(faults.wiped)
+    spare = (len(voters) - 1) // 2 - len(world.wiped)
     down = set(world.rng.sample(voters, max(0, spare)))
     # A change of members may not be committed yet: those who have not heard of it count too.
     configurations = [sim.node.state.configuration for sim in world.nodes.values()]

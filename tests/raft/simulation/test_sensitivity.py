@@ -29,9 +29,10 @@ def fails(bug: Bug, seed: int) -> bool:
             rollbacks=bug.rollbacks,
             rests=bug.rests,
             fetches=bug.fetches,
+            past=bug.past,
         )
-    except FailedSeedError:
-        return True
+    except FailedSeedError as failure:
+        return bug.harm in str(failure.error)
     return False
 
 

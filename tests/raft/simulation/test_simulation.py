@@ -67,6 +67,28 @@ def test_older_copy_of_a_database_loses_nothing_that_was_acknowledged(
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("nodes", one_now([3, 5]))
+@pytest.mark.parametrize("first", one_now(range(0, 100, BATCH)))
+def test_cluster_with_a_past_is_as_safe(first: int, nodes: int) -> None:
+    counts = Counter[str]()
+    for seed in range(first, first + BATCH):
+        counts += run_seed(seed, nodes=nodes, steps=2000, past=True).counts
+    for name in ("restores", "added", "removed", "replaced", "wipes", "writes"):
+        assert counts[name] > 0, name
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("nodes", [3, 2, 5])
+def test_cluster_with_a_past_may_rest_fetch_and_get_older_copies(nodes: int) -> None:
+    counts = Counter[str]()
+    for seed in range(BATCH):
+        options = {"rests": seed % 2 == 0, "fetches": seed % 3 == 0, "rollbacks": seed % 5 != 0}
+        counts += run_seed(seed, nodes=nodes, steps=2000, past=True, **options).counts
+    for name in ("replaced", "rests", "fetches", "rollbacks"):
+        assert counts[name] > 0, name
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize(("seed", "nodes"), REGRESSIONS)
 def test_seed_that_failed_once_is_well_now(seed: int, nodes: int) -> None:
     run_seed(seed, nodes=nodes, steps=2000, schedules=False)
@@ -83,7 +105,8 @@ def test_same_seed_gives_the_same_trace() -> None:
 @pytest.mark.slow
 def test_trace_does_not_depend_on_the_order_of_sets() -> None:
     code = (
-        "from tests.raft.simulation.run import run_seed; print(run_seed(7, steps=800).trace_hash)"
+        "from tests.raft.simulation.run import run_seed\n"
+        "print(run_seed(7, steps=800).trace_hash, run_seed(7, steps=800, past=True).trace_hash)"
     )
     hashes = {
         subprocess.run(  # noqa: S603 - our own interpreter and code
@@ -103,6 +126,6 @@ def test_failing_seed_says_how_to_run_it_again(monkeypatch: pytest.MonkeyPatch) 
 
     monkeypatch.setattr("tests.raft.simulation.run._judge", broken)
     with pytest.raises(FailedSeedError) as caught:
-        run_seed(3, nodes=3, steps=50)
-    assert "--first 3 --seeds 1 --nodes 3 --steps 50" in str(caught.value)
+        run_seed(3, nodes=3, steps=50, past=True)
+    assert "--first 3 --seeds 1 --nodes 3 --steps 50 --past" in str(caught.value)
     assert "planted" in str(caught.value)

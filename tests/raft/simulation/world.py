@@ -17,16 +17,17 @@ from typing import Any
 
 from raft_config.core.effects import Accepted, Apply, Compact, Effect, RoleChanged, StoreChunk
 from raft_config.core.events import AllowLeadership, Drain, Event, Fetch, Propose, Receive, Tick
+from raft_config.core.log import Entry, SnapshotMeta
 from raft_config.core.messages import Envelope, RequestTermResponse
 from raft_config.core.raft import next_deadline, step
 from raft_config.core.state import NodeState
 from raft_config.exceptions import RolledBackError
 from raft_config.memory import MemoryNode, MemoryStateMachine, MemoryStorage
-from raft_config.state_machine import Answer
+from raft_config.state_machine import Answer, digest_of
 from raft_config.state_machine.scheduler import ScheduledChanges
 
 from .invariants import Invariants, require
-from .knobs import Knobs, draw_knobs
+from .knobs import Knobs, draw_knobs, draw_long_log
 
 TRACE_LENGTH = 40
 
@@ -61,6 +62,17 @@ class SimStorage(MemoryStorage):
     last_effects: Sequence[Effect] = ()
     send_early: Callable[[Sequence[Effect]], None]
     """For a planted bug only."""
+
+    @classmethod
+    def from_backup(cls, state: NodeState, data: bytes, entries: Sequence[Entry]) -> SimStorage:
+        """A disk with the snapshot `data` and these entries, like `storage.rebuild` writes it."""
+        storage = cls(state, SimMachine())
+        storage.machine.restore(data)
+        index, term = state.snapshot_index, state.last_log_term
+        meta = SnapshotMeta(index, term, state.configuration, len(data), digest_of(data))
+        storage.log.store_snapshot(meta, data, keep_from=index + 1)
+        storage.log.append(entries)
+        return storage
 
     def copied(self) -> SimStorage:
         """Another disk with the same content."""
@@ -173,6 +185,7 @@ class World:
         rollbacks: bool = False,
         rests: bool = False,
         fetches: bool = False,
+        past: bool = False,
     ) -> None:
         self.rng = random.Random(seed)
         self.seed = seed
@@ -192,6 +205,10 @@ class World:
             self.knobs = replace(
                 self.knobs, clock_faults=False, membership_changes=False, wipes=False
             )
+        self.has_past = past
+        if past:
+            self.knobs = draw_long_log(self.rng, self.knobs)
+            node_count = self.rng.choice((1, 1, node_count))
         self.now = 0.0
         self.steps = 0
         self.trace_hash = 0
@@ -208,6 +225,8 @@ class World:
         self.first_applied: dict[int, int] = {}
         """The step after which some node had applied an entry, by index."""
         self.nodes: dict[str, SimNode] = {}
+        self.wiped: set[str] = set()
+        """Voters that have lost their database, and are not replaced yet."""
         self.first_ids = [chr(ord("a") + number) for number in range(node_count)]
         for node_id in self.first_ids:
             self.start_node(node_id, self.first_ids)
@@ -225,6 +244,13 @@ class World:
         self.steps += 1
         act(argument)
 
+    def run_for(self, seconds: float) -> None:
+        """Let so much time pass."""
+        end = self.now + seconds
+        self.schedule(seconds, lambda _: None, None)
+        while self.now < end:
+            self.run_step()
+
     def note(self, *what: Any) -> None:
         """Put a line into the trace, and into its hash."""
         self.trace.append((self.now, *what))
@@ -239,6 +265,19 @@ class World:
         self.invariants.add_node(sim.node)
         self.schedule(self.rng.random() * 0.1, self._tick, sim)
         return sim
+
+    def start_next_node(self) -> SimNode:
+        """Switch on a machine with a new id, which waits to be added."""
+        return self.start_node(chr(ord("a") + len(self.nodes)), [])
+
+    def replace_database(self, node_id: str) -> None:
+        """Give a machine an empty database under its old id.
+
+        It starts with the first members, as with PEERS. In a cluster with a past those are out of
+        date, so it waits to be added, as with JOIN.
+        """
+        members = [] if self.has_past else self.first_ids
+        self.start_node(node_id, members, life=self.nodes[node_id].life + 1)
 
     def is_current(self, sim: SimNode) -> bool:
         """Whether the machine still has this database; a wiped one is another `SimNode`."""
@@ -271,6 +310,13 @@ class World:
             return []
         self._check(sim, event, before, effects)
         return effects
+
+    def operate(self, sim: SimNode, event: Event) -> bool:
+        """Give a node an operator's command, if it is running. Return whether it was accepted."""
+        if not sim.is_up or self.now < sim.paused_until:
+            return False
+        effects = self.handle(sim, event)
+        return any(isinstance(effect, Accepted) for effect in effects)
 
     def _check(
         self, sim: SimNode, event: Event, before: NodeState, effects: Sequence[Effect]
