@@ -1,6 +1,6 @@
 """All faults by name: each module enters its own."""
 
-from . import clocks, commands, copies, databases, flushes, networks, operating, processes
+from . import clocks, commands, copies, databases, flushes, networks, operating, past, processes
 from .registry import FAULTS, Fault
 
 __all__ = [
@@ -13,5 +13,6 @@ __all__ = [
     "flushes",
     "networks",
     "operating",
+    "past",
     "processes",
 ]

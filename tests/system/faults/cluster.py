@@ -32,6 +32,13 @@ from .proxied import CONTROL, ProxiedCluster, dying_library
 ROOM = 5
 """Ports for so many nodes."""
 
+CHANGES_WHILE_ALONE = """
+from raft_config import config
+for number in range(100):
+    config.BANNER = f"Offer {number}"
+"""
+"""Enough changes for several batches: see MAX_BATCH_ENTRIES in `settings`."""
+
 USER = ("admin", "admin")
 
 
@@ -75,6 +82,16 @@ class FaultyCluster(ObservedCluster):
         self._admit(node)
         self._begin_one(node)
         return node.node_id
+
+    def grow_from_single_site(self, count: int) -> None:
+        """Make changes on the only node, and then add others until there are so many voters."""
+        (first,) = self.node_ids
+        has_changed = self.manage(first, "shell", "--command", CHANGES_WHILE_ALONE)
+        assert has_changed, "The single site took no changes."
+        for _ in range(count - 1):
+            self.grow()
+        wait_for(lambda: all(map(self.has_vote, self.node_ids)), 90)
+        wait_for(lambda: all(map(self.answers, self.node_ids)))
 
     def _begin_one(self, node: Node) -> None:
         """With an empty database."""
@@ -178,6 +195,11 @@ class FaultyCluster(ObservedCluster):
     def rows(self, node_id: str, query: str) -> list[tuple]:
         return rows(self, node_id, query)
 
+    def has_vote(self, node_id: str) -> bool:
+        """Whether the leader counts it as a voter."""
+        query = f"select voter from raft_config_member where node_id = '{node_id}'"  # noqa: S608
+        return [bool(row[0]) for row in self.rows(self.wait_for_leader(), query)] == [True]
+
     def clock_of(self, node_id: str) -> float:
         """What its processes hold for the time."""
         url = f"{self.site_url(node_id)}node.json"
@@ -194,11 +216,12 @@ class FaultyCluster(ObservedCluster):
 
 @contextmanager
 def running(
-    count: int = 3, *, broker: bool = False, flushes: bool = False, **more: Any
+    count: int = 3, *, broker: bool = False, flushes: bool = False, grown: bool = False, **more: Any
 ) -> Iterator[FaultyCluster]:
     """So many nodes for as long as the block lasts; `more` as ProxiedCluster.
 
     With a Redis for all of them, if so; with processes that can be let die in a flush, if so.
+    With `grown`, the first node begins alone, and the others join it.
     """
     with ExitStack() as stack:
         folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="raft-config-faults-"))
@@ -208,15 +231,18 @@ def running(
         if server:
             stack.callback(server.stop)
             more["broker_url"] = server.url
-        request = clusters.Request(Path(folder), nodes=count, port=free_ports(ROOM))
+        founders = 1 if grown else count
+        request = clusters.Request(Path(folder), nodes=founders, port=free_ports(ROOM))
         planned = clusters.plan(request)
         facts = {field.name: getattr(planned, field.name) for field in fields(planned)}
         links = Links()
         stack.callback(links.close)
-        found = FaultyCluster(ProxiedCluster(**facts, **more), links)
+        found = FaultyCluster(ProxiedCluster(**facts, **more, grown=grown), links)
         found.broker = server
         stack.callback(_end, found)
         found.begin()
+        if grown:
+            found.grow_from_single_site(count)
         yield found
 
 

@@ -15,7 +15,7 @@ from benchmarks.nodes import wait_for
 
 from .cluster import FaultyCluster
 from .databases import connect
-from .operating import has_vote, removed
+from .operating import removed
 from .registry import Proof, again_and_again, fault
 from .tickets import COUNTS
 
@@ -78,4 +78,4 @@ def table_edited(cluster: FaultyCluster) -> Iterator[Proof]:
     cluster.kill(edited)
     wait_for(lambda: removed(cluster, edited), 90)
     cluster.renew(edited)
-    wait_for(lambda: has_vote(cluster, edited), 90)
+    wait_for(lambda: cluster.has_vote(edited), 90)

@@ -21,10 +21,11 @@ def evidence(name: str) -> str:
 
 
 def _by_harness(name: str, mutant: Mutant) -> str:
+    fault = FAULTS[mutant.fault]
     try:
-        with running(3, mutant=name) as cluster:
+        with running(fault.nodes, mutant=name, **fault.needs) as cluster:
             for _ in range(mutant.tries):
-                if found := make_run(cluster, FAULTS[mutant.fault]).violations:
+                if found := make_run(cluster, fault).violations:
                     return found[0]
     except TimeoutError as error:
         # The nodes are not fit for any run: that counts as seen, and is said.

@@ -183,6 +183,10 @@ Rule = Mapping[str, float]
 """How likely each evil is for a request; the rest is passed on."""
 
 
+def _always() -> bool:
+    return True
+
+
 class Links:
     """All proxies, on a thread of their own, and what they do to whom."""
 
@@ -193,7 +197,7 @@ class Links:
         self.captured: list[tuple[str, bytes]] = []
         """To whom each request went, byte by byte, while `captures` says so."""
         self.captures = False
-        self._rules: dict[Pair, Rule] = {}
+        self._rules: dict[Pair, tuple[Rule, Callable[[], bool]]] = {}
         self._servers: list[asyncio.Server] = []
         self._serving: set[asyncio.Task[None] | None] = set()
         """Held here, because the loop itself holds no task that waits."""
@@ -213,9 +217,14 @@ class Links:
         self._loop.close()
 
     @contextmanager
-    def ruled(self, pairs: Iterable[Pair], rule: Rule) -> Iterator[Callable[[], int]]:
-        """Put this rule on these links; yields how many requests suffered so far."""
-        rules = dict.fromkeys(pairs, rule)
+    def ruled(
+        self, pairs: Iterable[Pair], rule: Rule, *, when: Callable[[], bool] = _always
+    ) -> Iterator[Callable[[], int]]:
+        """Put this rule on these links; yields how many requests suffered so far.
+
+        `when` is called for each request, so that a fault can begin between two of them.
+        """
+        rules = dict.fromkeys(pairs, (rule, when))
         before = self._suffered()
         self._rules = {**self._rules, **rules}
         try:
@@ -260,8 +269,11 @@ class Links:
 
     def _choose(self, pair: Pair) -> str:
         """The evil to do, "" for none."""
+        rule, applies = self._rules.get(pair, ({}, _always))
+        if not applies():
+            return ""
         left = random.random()
-        for evil, share in self._rules.get(pair, {}).items():
+        for evil, share in rule.items():
             left -= share
             if left < 0:
                 return evil

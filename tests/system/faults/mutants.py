@@ -137,6 +137,10 @@ MUTANTS: dict[str, Mutant] = {
         "duplicates",
     ),
     "applied again after a restart": Mutant(forget_what_was_applied, "leader killed"),
+    "campaigns while it replays the log": Mutant(
+        edit(election.may_campaign, " or state.is_replaying", ""),
+        "first node replaced, and cut off while it catches up",
+    ),
     # seen by a test
     "answered before it is applied here": Mutant(
         edit(delivery._answer_when_applied, "if not node.wait_until_applied(", "if False and ("),

@@ -56,7 +56,7 @@ def snapshots(cluster: FaultyCluster) -> Iterator[Proof]:
 def member_added_and_removed(cluster: FaultyCluster) -> Iterator[Proof]:
     with ruled(cluster, cluster.all_pairs(), BAD):
         newcomer = cluster.grow()
-        wait_for(lambda: has_vote(cluster, newcomer), 90)
+        wait_for(lambda: cluster.has_vote(newcomer), 90)
         yield lambda: f"{newcomer} was a voter"
         while not removed(cluster, newcomer):
             pass
@@ -71,7 +71,7 @@ def member_replaced(cluster: FaultyCluster) -> Iterator[Proof]:
         cluster.kill(lost)
         wait_for(lambda: removed(cluster, lost), 90)
         cluster.renew(lost)
-        wait_for(lambda: has_vote(cluster, lost), 90)
+        wait_for(lambda: cluster.has_vote(lost), 90)
         yield lambda: f"{lost} is a voter with another database"
 
 
@@ -89,11 +89,6 @@ def broker_back(cluster: FaultyCluster) -> Iterator[Proof]:
         yield lambda: "" if broker.answers() else f"nobody listens on port {broker.port}"
     finally:
         broker.start()
-
-
-def has_vote(cluster: FaultyCluster, node_id: str) -> bool:
-    query = f"select voter from raft_config_member where node_id = '{node_id}'"  # noqa: S608
-    return [bool(row[0]) for row in cluster.rows(cluster.wait_for_leader(), query)] == [True]
 
 
 @fault("rolling restart, under delays", seconds=1)

@@ -41,22 +41,24 @@ class ProxiedCluster(MeasuredCluster):
     """What is preloaded so that a process dies in a flush."""
     emptied: frozenset[str] = frozenset()
     """Members that were replaced: they have joined again, with another database."""
+    grown: bool = False
+    """Whether it begins as a single site, and keeps its whole log."""
 
     def environment(self, node: Node) -> dict[str, str]:
         founders = self.nodes[: self.founders]
         joins = bool(node.join) or node.node_id in self.emptied
-        others = (founder for founder in founders if founder.node_id != node.node_id)
-        at = min(others, key=lambda founder: founder.node_id in self.emptied)
         found = {
             **super().environment(node),
             "RAFT_URL": self.proxied(node),
             "PEERS": ""
-            if joins
+            if joins or self.grown
             else ",".join(f"{founder.node_id}={self.proxied(founder)}" for founder in founders),
-            "JOIN": self.proxied(at) if joins else "",
+            "JOIN": self.proxied(self._member_to_ask(node)) if joins else "",
             "SECRETS": self.secrets.get(node.node_id, self.secret),
             "MUTANT": self.mutant,
         }
+        if self.grown:
+            found["WHOLE_LOG"] = "1"
         if self.clocks:
             found["CLOCK"] = str(self.clock_file(node.node_id))
         if self.dying_library:
@@ -64,6 +66,11 @@ class ProxiedCluster(MeasuredCluster):
             found["DYING_FOLDER"] = str(node.folder)
             found["DYING_CONTROL"] = str(self.control_file(node.node_id))
         return found
+
+    def _member_to_ask(self, node: Node) -> Node:
+        """The first other node, if possible one that was never replaced."""
+        others = [other for other in self.nodes if other.node_id != node.node_id]
+        return min(others, key=lambda other: other.node_id in self.emptied)
 
     def proxied(self, node: Node) -> str:
         """The base URL under which its peers reach it."""

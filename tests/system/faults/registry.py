@@ -36,6 +36,8 @@ class Fault:
     """Whether processes must be able to die in a flush: not on PostgreSQL."""
     broker: bool = False
     """Whether a Redis that all nodes share brings them their ticks."""
+    grown: bool = False
+    """Whether the cluster must have begun as a single site, and still have the log of that time."""
     postgres: bool = False
     """Whether there is such a fault on PostgreSQL alone."""
     excused: str = ""
@@ -44,7 +46,12 @@ class Fault:
     @property
     def needs(self) -> dict[str, bool]:
         """What the cluster must have, as for `cluster.running`."""
-        return {"clocks": self.clocks, "flushes": self.flushes, "broker": self.broker}
+        return {
+            "clocks": self.clocks,
+            "flushes": self.flushes,
+            "broker": self.broker,
+            "grown": self.grown,
+        }
 
 
 FAULTS: dict[str, Fault] = {}

@@ -40,3 +40,9 @@ RAFT_CONFIG = {
     # A client goes to another node sooner.
     "WRITE_TIMEOUT_SECONDS": 2.0,
 }
+
+if os.environ.get("WHOLE_LOG"):
+    # The default limits allow a run without a snapshot, so a new node replays the whole log.
+    del RAFT_CONFIG["SNAPSHOT_ENTRIES"]
+    del RAFT_CONFIG["SNAPSHOT_BYTES"]
+    RAFT_CONFIG["MAX_BATCH_ENTRIES"] = 16

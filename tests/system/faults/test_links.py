@@ -97,6 +97,14 @@ def test_rule_is_for_its_pair_alone_and_ends(links: Links) -> None:
     assert post(links, "a") == 200
 
 
+def test_rule_with_a_condition_begins_between_two_requests(
+    links: Links, received: list[bytes]
+) -> None:
+    with links.ruled([("a", "b")], {"reset": 1.0}, when=lambda: bool(received)):
+        assert post(links) == 200
+        assert post(links) == 0
+
+
 def test_every_evil_has_its_test() -> None:
     tested = {"reset", "reset reply", "delay", "answer late", "duplicate", "5xx", "5xx reply"}
     silent = {"drop", "drop reply"}  # nothing comes: there is nothing to wait for
