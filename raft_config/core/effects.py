@@ -221,11 +221,15 @@ def must_be_durable(before: NodeState, after: NodeState, effects: Iterable[Effec
     They rely on terms, votes, entries, snapshots, members, and on a leader staying leader. The rest
     (commit_index, values with last_applied, progress, deadlines) can be rebuilt, provided that a
     crash loses only whole saves, newest first.
+
+    A new database must also keep how far it has to replay. Otherwise it could take an old snapshot,
+    which may name it as the only voter, for the present.
     """
     return (
         after.current_term != before.current_term
         or after.voted_for != before.voted_for
         or after.configuration is not before.configuration
         or (after.is_leader and not before.is_leader)
+        or (after.is_replaying and not before.is_replaying)
         or any(isinstance(effect, (Append, Restore, Compact)) for effect in effects)
     )

@@ -198,6 +198,7 @@ DURABLE = {
     "a command": (leader(term=1, log="1", contact_at=NOW + TIMEOUT), Propose((b"x",))),
     "becoming leader": (candidate(term=2), receive(RequestVoteResponse(2, vote_granted=True))),
     "a snapshot": (follower(log="1 1", commit=2), TakeSnapshot()),
+    "how far to replay": (follower(term=1), receive(append_entries(1, prev=(9, 1), commit=9))),
 }
 RELAXED = {
     "commit_index": (follower(log="1 1"), receive(append_entries(1, prev=(2, 1), commit=2))),
