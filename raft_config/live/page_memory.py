@@ -1,0 +1,93 @@
+"""What a request remembers, in case `cache_page` stores its page.
+
+Visitors note their reads here, and `flag_required` its flags. That happens in every request,
+because a read in front of the cache counts too. `cached_pages` makes the page's stamp from them.
+"""
+
+from __future__ import annotations
+
+import weakref
+from dataclasses import dataclass, field
+from typing import Any, Final, Protocol
+
+from django.http import HttpRequest
+
+from ..compat import django_request, is_api_request
+from ..schema import Conditional
+
+_ON_REQUEST: Final = "_raft_config_page"
+"""On a request whose page will be cached: a weak reference to its memory, for other threads."""
+
+
+class PageVisitor(Protocol):
+    """What a cached page needs to know of a `Visitor` for whom it has read a setting."""
+
+    has_failed: bool
+
+    @property
+    def user(self) -> Any: ...
+    @property
+    def is_only_a_user(self) -> bool: ...
+    def takes_from(self, request: HttpRequest | None, attributes: frozenset[str]) -> bool: ...
+
+
+Read = tuple[str, bool]
+"""A setting's name, and whether the page read it as `config.context(user=request.user).NAME`."""
+
+ReadKey = tuple[str, object]
+"""A setting's name, and for whom it was read."""
+
+ReadRecord = tuple[PageVisitor, Conditional, Any]
+"""The visitor, the rules and the value of a read."""
+
+
+@dataclass
+class Search:
+    """What one cache knew of the visitor before the view ran, and which copy it looked for."""
+
+    visitor: PageVisitor | None = None
+    user: Any = None
+    required_flags: dict[str, bool] = field(default_factory=dict)
+    earlier_reads: dict[ReadKey, ReadRecord] = field(default_factory=dict)
+    """The reads in front of the cache, as by a middleware."""
+    page_id: str = ""
+    differences: dict[Read, str] = field(default_factory=dict)
+    """The visitor's digests that led away from the first page, in order."""
+    version: int = 0
+    """The version of the settings from which those digests were made."""
+    had_outage: bool = False
+    is_misled: bool = False
+    """Whether an error gave the view another value than the one in the copy's key."""
+
+
+class PageMemory:
+    """The memory of one request. `visitor` is the one who has sent it."""
+
+    def __init__(self, request: HttpRequest | None, visitor: PageVisitor) -> None:
+        self._request = request
+        self._visitor = visitor
+        self.reads: dict[ReadKey, ReadRecord] = {}
+        """The reads of settings with rules, in order. A read replaces one with the same key."""
+        self.required_flags: dict[str, bool] = {}
+        """The value that `flag_required` demands of each flag."""
+        self.searches: dict[int, Search] = {}
+        """By the id of each cache middleware that has found no page, how it has searched."""
+
+    def note_read(
+        self, visitor: PageVisitor, name: str, conditional: Conditional, value: Any
+    ) -> None:
+        self.reads[name, visitor is self._visitor] = (visitor, conditional, value)
+
+    def share_with_threads(self) -> None:
+        """Let `memory_of` find this. A thread that the view starts has only the request."""
+        vars(self._request)[_ON_REQUEST] = weakref.ref(self)
+
+
+def memory_of(request: Any) -> PageMemory | None:
+    """The memory of a request whose page will be cached, for a thread that its view started."""
+    if request is None:
+        return None
+    if is_api_request(request):
+        request = django_request(request)
+    reference = getattr(request, "__dict__", {}).get(_ON_REQUEST)
+    return None if reference is None else reference()
