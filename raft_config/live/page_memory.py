@@ -12,7 +12,7 @@ from typing import Any, Final, Protocol
 
 from django.http import HttpRequest
 
-from ..compat import django_request, is_api_request
+from ..compat import django_request, is_api_request, is_user_of
 from ..schema import Conditional
 
 _ON_REQUEST: Final = "_raft_config_page"
@@ -35,7 +35,7 @@ Read = tuple[str, bool]
 """A setting's name, and whether the page read it as `config.context(user=request.user).NAME`."""
 
 ReadKey = tuple[str, object]
-"""A setting's name, and for whom it was read."""
+"""A setting's name, and for whom it was read: see `PageMemory._for_whom`."""
 
 ReadRecord = tuple[PageVisitor, Conditional, Any]
 """The visitor, the rules and the value of a read."""
@@ -65,7 +65,8 @@ class PageMemory:
 
     def __init__(self, request: HttpRequest | None, visitor: PageVisitor) -> None:
         self._request = request
-        self._visitor = visitor
+        self._main_visitors = [visitor]
+        """The visitor of the request, and that of each `config.context()` around a cache."""
         self.reads: dict[ReadKey, ReadRecord] = {}
         """The reads of settings with rules, in order. A read replaces one with the same key."""
         self.required_flags: dict[str, bool] = {}
@@ -76,7 +77,33 @@ class PageMemory:
     def note_read(
         self, visitor: PageVisitor, name: str, conditional: Conditional, value: Any
     ) -> None:
-        self.reads[name, visitor is self._visitor] = (visitor, conditional, value)
+        for_whom = self._for_whom(visitor, conditional, value)
+        self.reads[name, for_whom] = (visitor, conditional, value)
+
+    def _for_whom(self, visitor: PageVisitor, conditional: Conditional, value: Any) -> object:
+        """Keep reads apart, so that one for somebody else does not hide one that a hit must check.
+
+        A view may read for thousands of others, so these do not get a key each.
+        """
+        if visitor in self._main_visitors:
+            return visitor
+        if visitor.is_only_a_user:
+            if is_user_of(self._request, visitor.user):
+                return "the request's user"
+        elif visitor.takes_from(self._request, conditional.attributes):
+            return "the request"
+        # A rule that holds for another causes a warning, which a later read must not hide.
+        if value is conditional.value:
+            return "another, with the base value"
+        return "another, with a rule's value"
+
+    def add_main_visitor(self, visitor: PageVisitor) -> None:
+        """Keep this visitor's reads apart from all others, including those noted so far."""
+        self._main_visitors.append(visitor)
+        earlier_reads = self.reads
+        self.reads = {}
+        for (name, _for_whom), (reader, conditional, value) in earlier_reads.items():
+            self.note_read(reader, name, conditional, value)
 
     def share_with_threads(self) -> None:
         """Let `memory_of` find this. A thread that the view starts has only the request."""
