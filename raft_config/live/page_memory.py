@@ -12,7 +12,7 @@ from typing import Any, Final, Protocol
 
 from django.http import HttpRequest
 
-from ..compat import django_request, is_api_request, is_user_of
+from ..compat import is_user_of
 from ..schema import Conditional
 
 _ON_REQUEST: Final = "_raft_config_page"
@@ -51,6 +51,8 @@ class Search:
     earlier_reads: dict[ReadKey, ReadRecord] = field(default_factory=dict)
     """The reads in front of the cache, as by a middleware."""
     page_id: str = ""
+    has_session: bool = False
+    """Whether guests must not get the copy that this visitor renders."""
     differences: dict[Read, str] = field(default_factory=dict)
     """The visitor's digests that led away from the first page, in order."""
     version: int = 0
@@ -106,15 +108,11 @@ class PageMemory:
             self.note_read(reader, name, conditional, value)
 
     def share_with_threads(self) -> None:
-        """Let `memory_of` find this. A thread that the view starts has only the request."""
+        """Let `find` return this memory. A thread that the view starts has only the request."""
         vars(self._request)[_ON_REQUEST] = weakref.ref(self)
 
-
-def memory_of(request: Any) -> PageMemory | None:
-    """The memory of a request whose page will be cached, for a thread that its view started."""
-    if request is None:
-        return None
-    if is_api_request(request):
-        request = django_request(request)
-    reference = getattr(request, "__dict__", {}).get(_ON_REQUEST)
-    return None if reference is None else reference()
+    @staticmethod
+    def find(request: Any) -> PageMemory | None:
+        """Return the memory of a request whose page will be cached, or None for any other."""
+        reference = getattr(request, "__dict__", {}).get(_ON_REQUEST)
+        return None if reference is None else reference()
