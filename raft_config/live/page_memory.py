@@ -35,7 +35,7 @@ Read = tuple[str, bool]
 """A setting's name, and whether the page read it as `config.context(user=request.user).NAME`."""
 
 ReadKey = tuple[str, object]
-"""A setting's name, and for whom it was read: see `PageMemory._for_whom`."""
+"""A setting's name, and for whom it was read: see `PageMemory.note_read`."""
 
 ReadRecord = tuple[PageVisitor, Conditional, Any]
 """The visitor, the rules and the value of a read."""
@@ -79,16 +79,15 @@ class PageMemory:
     def note_read(
         self, visitor: PageVisitor, name: str, conditional: Conditional, value: Any
     ) -> None:
-        for_whom = self._for_whom(visitor, conditional, value)
+        """Keep reads apart, so that one for somebody else hides none that a hit must check."""
+        if visitor in self._main_visitors:
+            for_whom: object = visitor
+        else:
+            for_whom = self._kind_of_read(visitor, conditional, value)
         self.reads[name, for_whom] = (visitor, conditional, value)
 
-    def _for_whom(self, visitor: PageVisitor, conditional: Conditional, value: Any) -> object:
-        """Keep reads apart, so that one for somebody else does not hide one that a hit must check.
-
-        A view may read for thousands of others, so these do not get a key each.
-        """
-        if visitor in self._main_visitors:
-            return visitor
+    def _kind_of_read(self, visitor: PageVisitor, conditional: Conditional, value: Any) -> str:
+        """A view may read for thousands of visitors, so only the last read of each kind is kept."""
         if visitor.is_only_a_user:
             if is_user_of(self._request, visitor.user):
                 return "the request's user"
