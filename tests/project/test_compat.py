@@ -1,37 +1,48 @@
 """Undocumented names of other libraries do what `compat` expects, and stand only there."""
 
 import ast
+import asyncio
 import gc
 import importlib
 import inspect
+import multiprocessing
 import signal
 import socket
 import subprocess
 import sys
 import threading
+import unittest
 from concurrent.futures import ThreadPoolExecutor
-from contextvars import ContextVar, copy_context
+from contextvars import Context, ContextVar, copy_context
 from pathlib import Path
 from types import SimpleNamespace
+from unittest import mock
 
 import django
 import pytest
 import requests
 from asgiref.local import Local
-from asgiref.sync import async_to_sync
+from asgiref.sync import ThreadSensitiveContext, async_to_sync, sync_to_async
 from celery.apps import worker as celery_worker
+from django.apps import apps
 from django.contrib.auth.middleware import AuthenticationMiddleware, get_user
-from django.contrib.auth.models import AnonymousUser, Group, User
+from django.contrib.auth.models import AnonymousUser, Group, Permission, User
+from django.contrib.contenttypes.models import ContentType
 from django.contrib.sessions.backends.base import SessionBase
+from django.core.cache import cache
 from django.core.mail import EmailMessage
-from django.db import close_old_connections, connection
+from django.core.management import execute_from_command_line
+from django.db import DatabaseError, close_old_connections, connection, transaction
 from django.db.models import Count
 from django.db.utils import ConnectionHandler
 from django.http import HttpResponse
 from django.middleware.cache import FetchFromCacheMiddleware as Fetch
 from django.middleware.cache import UpdateCacheMiddleware as Update
+from django.test import TestCase, runner
+from django.test.utils import CaptureQueriesContext
 from django.utils.functional import SimpleLazyObject
 from django.views.decorators.cache import cache_page
+from pytest_django import plugin as pytest_django_plugin
 from rest_framework.request import Request
 
 from raft_config import compat
@@ -53,6 +64,85 @@ def test_module_is_known_to_be_imported_only_while_it_runs(tmp_path, monkeypatch
     assert not compat.is_being_imported("being_imported")
 
 
+def test_thread_is_known_to_import_only_while_a_module_runs(tmp_path, monkeypatch):
+    source = "import threading\nfrom raft_config import compat\n"
+    source += "WAS = compat.is_importing(threading.current_thread())"
+    (tmp_path / "importing.py").write_text(source)
+    monkeypatch.syspath_prepend(tmp_path)
+    assert importlib.import_module("importing").WAS
+    assert not compat.is_importing(threading.current_thread())
+
+
+def test_call_by_mock_is_told_from_an_assignment(monkeypatch):
+    callers = []
+
+    class Target:
+        def __setattr__(self, name, value):
+            callers.append(compat.is_called_by_mock())
+            vars(self)[name] = value
+
+    target = Target()
+    # As with `config`, the frames between mock and the check are skipped.
+    monkeypatch.setattr(compat, "_WRAPPERS", (__name__,))
+    target.value = 1
+    with mock.patch.object(target, "value", 2):
+        assert callers == [False, True]
+
+
+@pytest.fixture
+def own_sqlite(tmp_path, django_db_blocker):
+    """A connection without any options, whichever database the tests use."""
+    entry = {"ENGINE": "django.db.backends.sqlite3", "NAME": tmp_path / "db"}
+    own = ConnectionHandler({"default": entry})["default"]
+    with django_db_blocker.unblock():
+        yield own
+        own.close()
+
+
+def test_failure_of_a_connection_is_known_until_it_is_forgotten(own_sqlite):
+    assert not compat.has_failed(own_sqlite)
+    with pytest.raises(DatabaseError), own_sqlite.cursor() as cursor:
+        cursor.execute("SELECT * FROM missing")
+    assert compat.has_failed(own_sqlite)
+    compat.forget_failure(own_sqlite)
+    assert not compat.has_failed(own_sqlite)
+
+
+def test_sqlite_locks_at_begin_only_within_the_block(own_sqlite, monkeypatch):
+    monkeypatch.setattr(transaction, "get_connection", lambda _alias: own_sqlite)
+    with CaptureQueriesContext(own_sqlite) as queries:
+        with compat.locking_at_begin(own_sqlite), transaction.atomic():
+            pass
+        with transaction.atomic():
+            pass
+    statements = [query["sql"] for query in queries]
+    assert statements == ["BEGIN IMMEDIATE", "COMMIT", "BEGIN", "COMMIT"]
+
+
+def test_driver_of_a_connection_is_named(own_sqlite):
+    assert compat.driver_of(own_sqlite) == "sqlite3.dbapi2"
+
+
+@pytest.fixture
+def own_postgresql():
+    """A connection that is not open, so it needs no server."""
+    pytest.importorskip("psycopg")
+    entry = {"ENGINE": "django.db.backends.postgresql", "NAME": "unused"}
+    return ConnectionHandler({"default": entry})["default"]
+
+
+def test_version_of_libpq_is_found(own_postgresql):
+    assert compat.libpq_version(own_postgresql) >= 100_000
+
+
+def test_django_connects_through_the_class_of_the_pool(own_postgresql):
+    connection_class = mock.Mock()
+    pool = {"connection_class": connection_class, "conninfo": lambda: "password=token"}
+    compat.connect_like_pool(own_postgresql, pool)
+    own_postgresql.get_new_connection({"dbname": "unused"})
+    connection_class.connect.assert_called_once_with("password=token", dbname="unused")
+
+
 def test_kept_connection_outlives_its_age(transactional_db, monkeypatch):
     monkeypatch.setitem(connection.settings_dict, "CONN_MAX_AGE", 0)
     connection.close()
@@ -63,11 +153,12 @@ def test_kept_connection_outlives_its_age(transactional_db, monkeypatch):
     assert connection.connection is before
 
 
-def test_postgresql_has_a_pool_to_close():
-    pytest.importorskip("psycopg")
-    assert callable(
-        importlib.import_module("django.db.backends.postgresql.base").DatabaseWrapper.close_pool
-    )
+def test_pool_of_postgresql_is_closed(own_postgresql, monkeypatch):
+    handler = SimpleNamespace(all=lambda **_options: [own_postgresql])
+    monkeypatch.setattr(compat, "connections", handler)
+    with mock.patch.object(own_postgresql, "close_pool") as close_pool:  # fails if there is none
+        compat.close_pools()
+    close_pool.assert_called_once_with()
 
 
 @pytest.mark.skipif(connection.vendor != "mysql", reason="needs tests/mysql.sh")
@@ -118,6 +209,21 @@ def test_mail_that_is_not_counted_is_lost_only_if_errors_are_hidden(
     assert compat.send_noting_refusals(mail, 1) == (is_accepted, {})
 
 
+def test_smtp_backend_gets_a_timeout_and_its_refusals_are_noted(monkeypatch, settings):
+    backend = "django.core.mail.backends.smtp.EmailBackend"
+    if django.VERSION >= (6, 1):
+        settings.MAILERS = {"default": {"BACKEND": backend, "OPTIONS": {"host": "localhost"}}}
+    else:
+        settings.EMAIL_BACKEND = backend
+    refusals = {"gone@example.com": (550, b"No such user")}
+    smtp = mock.Mock()
+    smtp.return_value.sendmail.return_value = refusals
+    monkeypatch.setattr("smtplib.SMTP", smtp)
+    mail = EmailMessage(to=["team@example.com", "gone@example.com"])
+    assert compat.send_noting_refusals(mail, 7) == (True, refusals)
+    assert smtp.call_args.kwargs["timeout"] == 7
+
+
 def test_request_of_django_is_found_in_that_of_the_rest_framework(rf):
     request = rf.get("/")
     assert compat.django_request(Request(request)) is request
@@ -137,6 +243,13 @@ def test_request_of_the_rest_framework_is_authenticated_once(rf):
     assert (request.user, request.auth, len(calls)) == ("ada", "token", 1)
 
 
+def test_request_of_the_rest_framework_with_a_user_needs_no_look_at_the_stack(rf, monkeypatch):
+    api_request = Request(rf.get("/"))
+    api_request.user = "ada"
+    monkeypatch.setattr(compat, "walk_stack", lambda _frame: pytest.fail("It has a user."))
+    compat.authenticate(api_request)
+
+
 def test_form_that_is_given_up_is_not_parsed(rf):
     compat.give_up_form(request := rf.post("/", {"name": "value"}))
     assert (dict(request.FILES), dict(request.POST)) == ({}, {})
@@ -146,7 +259,7 @@ def test_uvicorn_is_known_to_stop():
     uvicorn = pytest.importorskip("uvicorn")
     server = uvicorn.Server(uvicorn.Config("none", log_config=None))
     with server.capture_signals():
-        assert not compat.is_uvicorn_stopping()
+        assert (compat.is_uvicorn_stopping(), server.should_exit) == (False, False)
         signal.getsignal(signal.SIGTERM).__self__.should_exit = True
         assert (compat.is_uvicorn_stopping(), server.should_exit) == (True, True)
 
@@ -168,6 +281,90 @@ def test_user_of_a_request_is_known_by_each_of_its_objects(rf):
     users = [request.user, get_user(request), async_to_sync(request.auser)()]
     assert all(compat.is_user_of(request, user) for user in users)
     assert not compat.is_user_of(request, AnonymousUser())
+
+
+def request_with_session(rf, session):
+    request = rf.get("/")
+    request.session = session
+    AuthenticationMiddleware(print).process_request(request)
+    return request
+
+
+def test_awaited_user_is_not_queried_again(db, client, rf, django_assert_num_queries):
+    client.force_login(User.objects.create_user("ada"))
+    request = request_with_session(rf, client.session)
+    async_to_sync(request.auser)()
+    compat.reuse_awaited_user(request)
+    with django_assert_num_queries(0):
+        assert request.user.username == "ada"
+
+
+def test_user_that_is_loaded_is_not_replaced_by_the_awaited_one(db, client, rf):
+    client.force_login(User.objects.create_user("ada"))
+    request = request_with_session(rf, client.session)
+    user = get_user(request)
+    async_to_sync(request.auser)()
+    compat.reuse_awaited_user(request)
+    assert get_user(request) is user
+
+
+def test_user_is_at_hand_without_a_session_or_once_it_is_loaded(db, client, rf):
+    guest = request_with_session(rf, SessionBase())
+    assert compat.is_user_at_hand(guest.user, guest)
+    assert not compat.is_user_at_hand(SimpleLazyObject(AnonymousUser), guest)
+
+    client.force_login(User.objects.create_user("ada"))
+    request = request_with_session(rf, client.session)
+    assert not compat.is_user_at_hand(request.user, request)
+    get_user(request)
+    assert compat.is_user_at_hand(request.user, request)
+
+
+def test_data_of_a_session_is_found_once_it_is_loaded():
+    session = SessionBase()
+    assert compat.loaded_session(vars(session)) is None
+    session["plan"] = "pro"
+    assert compat.loaded_session(vars(session)) == {"plan": "pro"}
+
+
+def test_related_objects_are_found_once_they_are_loaded():
+    content_type = ContentType(pk=1)
+    assert compat.loaded_relations(Permission(content_type_id=1)) == []
+    assert compat.loaded_relations(Permission(content_type=content_type)) == [content_type]
+
+
+@pytest.fixture
+def _empty_cache():
+    cache.clear()
+    yield
+    cache.clear()
+
+
+@pytest.mark.usefixtures("_empty_cache")
+def test_request_is_awaited_only_by_a_cache_that_will_store_its_page(rf):
+    def view(request):
+        return HttpResponse(str(compat.is_awaited_by_cache(request)))
+
+    assert view(rf.get("/")).text == "False"
+    assert cache_page(60)(view)(rf.post("/")).text == "False"
+    assert cache_page(60)(view)(rf.get("/")).text == "True"
+
+
+@pytest.mark.usefixtures("_empty_cache")
+@pytest.mark.parametrize("is_kept_out", [False, True])
+def test_page_that_is_kept_from_the_cache_is_rendered_again(rf, is_kept_out):
+    requests_of_view = []
+
+    @cache_page(60)
+    def view(request):
+        requests_of_view.append(request)
+        if is_kept_out:
+            compat.keep_from_cache(request)
+        return HttpResponse()
+
+    view(rf.get("/"))
+    view(rf.get("/"))
+    assert len(requests_of_view) == (2 if is_kept_out else 1)
 
 
 def test_cache_middleware_is_wrapped_and_needs_only_get_and_set_of_another_cache(rf, monkeypatch):
@@ -209,6 +406,124 @@ def test_test_environment_of_django_is_noticed(monkeypatch):
     assert compat.is_under_test()
     monkeypatch.delattr("django.test.utils._TestState.saved_data")
     assert not compat.is_under_test()
+
+
+class SetUpError(Exception):
+    """Stops a test runner at the point where it would load the apps."""
+
+
+def start_command(_config):
+    execute_from_command_line(["manage.py", "test"])
+
+
+def start_other_command(_config):
+    execute_from_command_line(["manage.py", "check"])
+
+
+def start_pytest(config):
+    pytest_django_plugin._setup_django(config)
+
+
+def start_worker(_config):
+    with (
+        mock.patch.object(multiprocessing, "get_start_method", return_value="spawn"),
+        mock.patch.object(runner, "_worker_id"),
+    ):
+        runner.ParallelTestSuite.init_worker(mock.MagicMock())
+
+
+@pytest.mark.parametrize(
+    ("start", "is_runner", "is_worker"),
+    [
+        (start_command, True, False),
+        (start_other_command, False, False),
+        (start_pytest, True, False),
+        (start_worker, True, True),
+    ],
+)
+def test_each_test_runner_is_noticed_while_it_loads_the_apps(
+    start, is_runner, is_worker, pytestconfig, monkeypatch
+):
+    def set_up():
+        raise SetUpError(compat.is_starting_tests(), compat.is_starting_test_worker())
+
+    with monkeypatch.context() as patch:
+        patch.setattr(compat, "notices_tests", True)
+        patch.setattr(apps, "ready", False)
+        patch.setattr(django, "setup", set_up)
+        with pytest.raises(SetUpError) as stopped:
+            start(pytestconfig)
+    assert stopped.value.args == (is_runner, is_worker)
+
+
+def test_transaction_of_a_test_case_is_told_from_that_of_the_code(db):
+    assert compat.is_in_test_case("default")
+    assert not compat.is_in_own_atomic_block("default")
+    with transaction.atomic():
+        assert compat.is_in_own_atomic_block("default")
+
+
+def test_functions_are_called_after_the_transactions_of_a_test_case(transactional_db):
+    calls = []
+
+    class Example(TestCase):
+        def runTest(self):  # noqa: N802 - unittest's name
+            compat.after_test_transaction("default", lambda: calls.append("class"), outermost=True)
+            compat.after_test_transaction("default", lambda: calls.append("test"))
+            calls.append("body")
+
+    assert compat.can_follow_test_transaction()
+    assert not compat.is_in_test_case("default")
+    result = unittest.TestSuite([Example()]).run(unittest.TestResult())
+    assert result.errors == []
+    assert calls == ["body", "test", "class"]
+
+
+def test_context_values_are_those_of_the_project_and_not_of_asgiref():
+    local = Local()
+    zone = ContextVar("zone")
+
+    async def read_in_thread():
+        local.plan = "pro"
+        zone.set("Europe/Zurich")
+        return await sync_to_async(compat.project_context_values)()
+
+    def serve_by_asgi():
+        return asyncio.run(read_in_thread())
+
+    for serve in (serve_by_asgi, async_to_sync(read_in_thread)):
+        assert sorted(Context().run(serve), key=str) == ["Europe/Zurich", "pro"]
+
+
+def test_sync_thread_is_its_own_in_a_request_and_below_sync_code():
+    async def alone():
+        return compat.has_own_sync_thread()
+
+    async def in_request():
+        async with ThreadSensitiveContext():
+            return compat.has_own_sync_thread()
+
+    assert not Context().run(asyncio.run, alone())
+    assert Context().run(asyncio.run, in_request())
+    assert Context().run(async_to_sync(alone))
+
+
+def test_coroutine_of_a_function_that_is_called_apart_gets_another_event_loop():
+    async def running_loop():
+        return asyncio.get_running_loop()
+
+    def find_loop():
+        return async_to_sync(running_loop)()
+
+    def find_loops():
+        return compat.call_apart_from_event_loop(find_loop), find_loop()
+
+    async def caller():
+        return asyncio.get_running_loop(), *await sync_to_async(find_loops)()
+
+    own_loop, loop_apart, later_loop = asyncio.run(caller())
+    assert loop_apart is not own_loop
+    assert later_loop is own_loop
 
 
 def test_installed_asgiref_has_the_names_that_make_a_lookup_fast():
