@@ -23,7 +23,7 @@ from .signatures import attribute_signature, call_signature, is_async, is_unpack
 PAGES: Final = ("reference/python.md", "reference/without-django.md")
 LINE: Final = re.compile(r"^(raft_config[\w.]+)(\(\))?(?: as (.+?))?(?:: (.+))?$", re.MULTILINE)
 LISTS: Final = re.compile(r"<!-- made by tools/pages.py: names\n(.*?)-->", re.DOTALL)
-INDENTED_CODE: Final = re.compile(r"(?<=\n\n)(?:    .+\n?)+")
+INDENTED_CODE: Final = re.compile(r"(?<=\n\n)(?:\n?    .+\n?)+")
 EXAMPLES: Final = Path(__file__).with_name("python_examples.txt")
 
 
