@@ -1,14 +1,46 @@
-"""The searches, and how far each of them goes. docs/design/reliability.md has their sizes."""
+"""How far a search goes, where it starts, and which kinds of steps it has."""
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
+from enum import Enum
+
+from raft_config.core.state import PROTOCOL_VERSION
+
+
+class Start(Enum):
+    """The first state of a search. `starts` builds each, and says what it is."""
+
+    EMPTY = "empty"
+    FOUNDED = "founded"
+    GROWN = "grown"
+    REGROWN = "regrown"
+    REPLACED = "replaced"
+    PREPARED = "prepared"
+    DIVERGED = "diverged"
+
+
+class Wipe(Enum):
+    """When a database may be wiped."""
+
+    AT_ANY_TIME = "at any time"
+    ONCE_COMMITTED = "once the entry with its incarnation is committed"
+    ONCE_KNOWN_TO_ALL = "once that entry is committed, and all other nodes have it"
+
+
+class OlderCopy(Enum):
+    """What can expose an older copy of a database."""
+
+    WITH_THE_FILE = "the file that counts the saves has survived"
+    HEARS_THE_AWARE = "the file is lost, and the copy hears only nodes that know of a lost save"
+    HEARS_ANYONE = "the file is lost, and the copy hears any node"
 
 
 @dataclass(frozen=True, kw_only=True)
 class Bounds:
     """Every search has elections, replication and lost messages. The flags add other steps."""
 
+    start: Start = Start.EMPTY
     nodes: int = 3
     terms: int
     """No node campaigns for a later term."""
@@ -18,25 +50,38 @@ class Bounds:
     """A state with a longer log is checked, but not continued. A leader's no-op counts too."""
     batch: int = 1
     """The most entries in one message."""
-    founded: bool = False
-    """Start where all members have committed the first entry of term 1, not with empty logs."""
-    prepared: bool = False
-    """Start where the network keeps an outdated acknowledgement: see `Cluster._prepared`."""
+    chunk_bytes: int = 2
+    """A command has three bytes, so by default a snapshot with one command has two chunks."""
+    version: int = PROTOCOL_VERSION
+    """What all nodes speak. With the first version, no entry has to record that of a new member."""
 
-    proposals: bool = True
-    """A leader appends a command."""
-    timeouts: bool = False
-    """A leader steps down, a pre-vote fails, or a heartbeat overtakes the entries."""
     late_message: bool = False
     """The network keeps one message at a time, and delivers it at any time, and repeatedly."""
+    late_type: type = object
+    """The network keeps only messages of this type."""
+
+    # Each of these has its file in steps/.
+    proposals: bool = True
+    timeouts: bool = False
     restarts: bool = False
-    """A node loses some or all of its relaxed saves."""
     snapshots: bool = False
-    """A node compacts its log. A leader then sends its snapshot in chunks."""
     removals: bool = False
-    """A leader removes any member, including itself."""
     additions: bool = False
-    """The last node starts outside the cluster. A leader adds learners, and promotes them."""
+    reads: bool = False
+    forwards: bool = False
+    transfers: bool = False
+    drains: bool = False
+    rest: bool = False
+    fetches: bool = False
+    wipe: Wipe | None = None
+    older_copy: OlderCopy | None = None
+    recovery: bool = False
+    rejoining: bool = False
+
+    founders_wait: bool = False
+    """A node without a log does not campaign once a peer has a cluster, as on real nodes."""
+    fresh_copy: bool = False
+    """The older copy is less than an election timeout old."""
 
     @property
     def node_ids(self) -> str:
@@ -44,11 +89,16 @@ class Bounds:
         return "abcde"[: self.nodes]
 
     @property
-    def start(self) -> str:
-        """What the manual calls the first state."""
-        if self.founded:
-            return "founded"
-        return "prepared" if self.prepared else "empty"
+    def founders(self) -> str:
+        """The nodes that are members from the beginning."""
+        if self.start in (Start.GROWN, Start.REPLACED):
+            return "a"
+        return self.node_ids[:-1] if self.additions else self.node_ids
+
+    @property
+    def loses_data(self) -> bool:
+        """Only then do databases have incarnations, which take up entries of the log."""
+        return bool(self.wipe or self.older_copy or self.recovery)
 
     @property
     def is_symmetric(self) -> bool:
@@ -59,39 +109,3 @@ class Bounds:
         if current_term >= self.terms:
             return False
         return self.candidates is None or node_id in self.candidates
-
-
-SMALL = {
-    "elections": Bounds(terms=2, entries=2),
-    "timeouts": Bounds(terms=2, entries=2, founded=True, timeouts=True),
-    "late message": Bounds(terms=1, entries=2, founded=True, late_message=True),
-    "restarts": Bounds(terms=2, entries=1, restarts=True),
-    "snapshots": Bounds(terms=1, entries=2, founded=True, snapshots=True),
-    "removals": Bounds(terms=2, entries=3, founded=True, proposals=False, removals=True),
-    "additions": Bounds(terms=1, entries=4, batch=4, proposals=False, additions=True),
-}
-"""For `make test`."""
-
-# A command is replicated like any other entry. The searches of members leave commands out, and use
-# the few entries that they can afford for changes.
-_MEMBERS = Bounds(terms=3, entries=3, batch=5, founded=True, proposals=False)
-
-LARGE = {
-    "elections": Bounds(terms=4, entries=3),
-    "timeouts": Bounds(terms=3, entries=2, timeouts=True),
-    "late message": Bounds(terms=3, entries=2, batch=2, late_message=True),
-    "restarts": Bounds(terms=3, entries=2, restarts=True),
-    "snapshots": Bounds(terms=2, entries=3, snapshots=True),
-    "snapshots, restarts and late message": Bounds(
-        terms=1, entries=2, founded=True, snapshots=True, restarts=True, late_message=True
-    ),
-    "removals": replace(_MEMBERS, nodes=4, removals=True),
-    "removals and additions": replace(_MEMBERS, entries=5, removals=True, additions=True),
-    "removals and restarts": replace(_MEMBERS, removals=True, restarts=True),
-    "removals and snapshots": replace(_MEMBERS, removals=True, snapshots=True),
-    # Five nodes have too many states to start empty, or to let all of them campaign.
-    "late acknowledgement": Bounds(
-        nodes=5, terms=4, candidates="ae", entries=2, batch=2, prepared=True, proposals=False
-    ),
-}
-"""For `.ci/more orders`."""

@@ -9,8 +9,10 @@ from raft_config.core.events import Receive
 from raft_config.core.messages import Envelope
 
 from ..transcripts.notation import facts_of, message_text, summary_of
-from .cluster import KEPT, Cluster, State, Step, Transition
-from .node import Action, RunningNode
+from .cluster import Cluster
+from .node import STOPPED, RunningNode
+from .starts import first_state
+from .state import NODES, State, Step, Transition
 
 
 class UnsafeOrderError(AssertionError):
@@ -21,7 +23,7 @@ def search(cluster: Cluster, *, symmetry: bool = True) -> Collection[State]:
     """Return all states, or with `symmetry` one of each kind. Raises UnsafeOrderError."""
     ignores_names = symmetry and cluster.bounds.is_symmetric
     key_of = cluster.numbering.symmetric_key if ignores_names else tuple
-    first = cluster.first_state()
+    first = first_state(cluster)
     # Only the keys are renamed. So each state really follows from its parent, under the same names.
     parents: dict[State, State | None] = {first: None}
     seen = {key_of(first)}
@@ -62,18 +64,27 @@ def _path_to(state: State, cluster: Cluster, parents: dict[State, State | None])
 
 def _transcript(cluster: Cluster, path: list[Step]) -> Iterator[str]:
     yield "> start"
-    for node in cluster.first_state()[:KEPT]:
+    for node in first_state(cluster)[NODES]:
         storage = _storage(cluster, node)
         yield f"  {storage.state.node_id}  {summary_of(storage)}"
     for count, step in enumerate(path, start=1):
         yield f"> step {count}"
         for transition in step.transitions:
             yield from _transition_lines(cluster, transition)
-        if step.keeps is not None:
-            yield f"  {_envelope_text(cluster.values[step.keeps])} is kept for later"
-        else:
-            for message in step.transitions[-1].sent:
-                yield f"  {_envelope_text(cluster.values[message])} is lost"
+        yield from _outcome_lines(cluster, step)
+
+
+def _outcome_lines(cluster: Cluster, step: Step) -> Iterator[str]:
+    """What becomes of the last messages of a step, and of the read."""
+    if step.kept is not None:
+        yield f"  {_envelope_text(cluster.values[step.kept])} is kept for later"
+        return
+    fate = "is lost" if step.read is None else "reaches the read"
+    if step.transitions:
+        for message in step.transitions[-1].sent:
+            yield f"  {_envelope_text(cluster.values[message])} {fate}"
+    if step.read is not None:
+        yield f"  {cluster.values[step.read] or 'the read fails'}"
 
 
 def _transition_lines(cluster: Cluster, transition: Transition) -> Iterator[str]:
@@ -81,15 +92,20 @@ def _transition_lines(cluster: Cluster, transition: Transition) -> Iterator[str]
     event = transition.event
     if isinstance(event, Receive):
         yield f"  {_envelope_text(event.envelope)}"
-    elif isinstance(event, Action):
-        yield f"  {node_id}: {event.value}"
     else:
         yield f"  {node_id}: {event}"
+    if transition.replaces_database and _is_stopped(cluster, transition.after):
+        yield f"      {node_id}: stops, because its database is an older copy"
+        return
     before = facts_of(_storage(cluster, transition.before))
     after = facts_of(_storage(cluster, transition.after))
     changes = [text for subject, text in after.items() if text != before.get(subject)]
     if changes:
         yield f"      {node_id}: {', '.join(changes)}"
+
+
+def _is_stopped(cluster: Cluster, node: int) -> bool:
+    return cluster.values[node].state.incarnation == STOPPED
 
 
 def _envelope_text(envelope: Envelope) -> str:

@@ -3,7 +3,8 @@
 If two states differ only in which node is called a, b or c, then so does all that follows from
 them, and one of them is enough. That holds because the core only tests names for equality. It has
 two exceptions, which the search does not use: the order of names decides between two targets of a
-transfer, and between two learners that are due for automatic promotion.
+transfer that names none, and between two learners that are due for automatic promotion. It also
+decides whom a read asks first, but the search asks all.
 """
 
 from __future__ import annotations

@@ -4,69 +4,74 @@ import textwrap
 
 import pytest
 
-from raft_config.core import commit, replication, snapshot
-from raft_config.memory import MemoryStorage
-
-from ..simulation.planted import Bug
-from .bounds import SMALL
 from .cluster import Cluster
-from .planted import BUGS_BY_NAME, failure_with
+from .planted import (
+    DRAINED,
+    LOST_ENTRY,
+    STALE_READ,
+    TWO_COMMITS,
+    TWO_LEADERS,
+    TWO_LOGS,
+    WRONG_VALUES,
+    failure_with,
+)
 from .search import search
+from .searches import SMALL
 
 STATES = {
-    "elections": 2092,
+    "elections": 2300,
     "timeouts": 3143,
     "late message": 111,
     "restarts": 1368,
     "snapshots": 232,
     "removals": 690,
-    "additions": 204,
+    "additions": 236,
+    "reads": 2528,
+    "reads and restarts": 2256,
+    "forwards": 1748,
+    "transfers": 842,
+    "drains": 518,
+    "rest": 882,
+    "fetches": 238,
+    "wipe": 1257,
+    "rejoining a grown cluster": 10509,
+    "older copy": 5802,
+    "older copy of a resting leader": 702,
+    "recovery": 3206,
 }
 """A change of the core may change these. If one falls, check that no kind of step got lost."""
 
-BUGS = [
-    (BUGS_BY_NAME["a second vote in one term"], "elections", "Two leaders in term"),
-    (BUGS_BY_NAME["vote without the up-to-date check"], "elections", "A leader lacks a committed"),
-    (BUGS_BY_NAME["min(leader_commit, last index)"], "timeouts", "Two entries committed at"),
-    (BUGS_BY_NAME["vote not stored"], "restarts", "Two leaders in term"),
-    (BUGS_BY_NAME["two membership changes at a time"], "removals", "A leader lacks a committed"),
-    (
-        Bug(
-            "commit_index falls", commit.follow_commit_index, "index > context", "index != context"
-        ),
-        "late message",
-        "Indexes out of order",
-    ),
-    (
-        Bug("values not restored", MemoryStorage._restore, "restore(self._chunks)", "restore(b'')"),
-        "snapshots",
-        "Nodes applied differently",
-    ),
-    (
-        Bug("installed early", snapshot.handle_install_snapshot, "if message.done", "if True"),
-        "snapshots",
-        "The received snapshot differs",
-    ),
-    (
-        Bug(
-            "a leader replaces its uncommitted entry",
-            replication.propose,
-            "state.last_log_index + 1",
-            "state.commit_index + 1",
-        ),
-        "elections",
-        "A leader overwrote its log",
-    ),
-    (
-        Bug(
-            "a follower stores no commands",
-            replication.handle_append_entries,
-            "append(new_entries)",
-            "append([replace(entry, command=b'') for entry in new_entries])",
-        ),
-        "elections",
-        "Two logs differ",
-    ),
+FINDINGS = [
+    ("elections", "a second vote in one term", TWO_LEADERS),
+    ("elections", "vote without the up-to-date check", LOST_ENTRY),
+    ("elections", "a leader replaces its uncommitted entry", "A leader overwrote its log"),
+    ("elections", "a follower stores no commands", TWO_LOGS),
+    ("timeouts", "min(leader_commit, last index)", TWO_COMMITS),
+    ("late message", "commit_index falls", "Indexes out of order"),
+    ("restarts", "vote not stored", TWO_LEADERS),
+    ("snapshots", "values not restored", WRONG_VALUES),
+    ("snapshots", "installed early", "The received snapshot differs"),
+    ("removals", "two membership changes at a time", LOST_ENTRY),
+    ("additions", "majority off by one", TWO_LEADERS),
+    ("reads", "a read trusts that the node still leads", STALE_READ),
+    ("reads", "a read takes no notice of a later term", STALE_READ),
+    ("reads", "a peer answers a read with the leader's term", STALE_READ),
+    ("reads", "ReadIndex at commit_index, which a power cut may lower", STALE_READ),
+    ("reads and restarts", "a read waits as in the thesis", STALE_READ),
+    ("forwards", "a commit that is heard of is not compared with the log", TWO_COMMITS),
+    ("forwards", "a forwarded command commits the follower's whole log", "is committed here"),
+    ("transfers", "the target of a transfer gets votes whatever its log", LOST_ENTRY),
+    ("drains", "a drained node accepts a transfer", DRAINED),
+    ("drains", "a drained candidate goes on", DRAINED),
+    ("drains", "a drained node campaigns all the same", DRAINED),
+    ("rest", "a node rests for the leader of an earlier term", "lead term 2"),
+    ("fetches", "a fetched entry counts as stored", LOST_ENTRY),
+    ("fetches", "a deposed leader answers a fetch", "acted as leader"),
+    ("wipe", "a leader does not record its own incarnation", LOST_ENTRY),
+    ("rejoining a grown cluster", "a node campaigns while it replays the log", LOST_ENTRY),
+    ("older copy", "a leader appends at once", TWO_LOGS),
+    ("older copy of a resting leader", "a leader appends straight after a rest", TWO_LOGS),
+    ("recovery", "generations are not compared", "lead term 3"),
 ]
 
 
@@ -75,13 +80,17 @@ def test_no_order_is_unsafe(name):
     assert len(search(Cluster(SMALL[name]))) == STATES[name]
 
 
-@pytest.mark.parametrize(("bug", "name", "harm"), BUGS, ids=[row[0].name for row in BUGS])
-def test_search_finds_the_planted_bug(bug, name, harm):
+@pytest.mark.parametrize(("name", "bug", "harm"), FINDINGS, ids=[row[1] for row in FINDINGS])
+def test_search_finds_the_planted_bug(name, bug, harm):
     assert harm in failure_with(bug, SMALL[name])
 
 
+def test_each_search_has_a_planted_bug():
+    assert {name for name, _bug, _harm in FINDINGS} == set(SMALL)
+
+
 def test_failure_prints_a_shortest_path():
-    failure = failure_with(BUGS_BY_NAME["a second vote in one term"], SMALL["elections"])
+    failure = failure_with("a second vote in one term", SMALL["elections"])
     assert failure == textwrap.dedent("""\
         Two leaders in term: 1
         > start
