@@ -568,7 +568,9 @@ def test_peer_that_hangs_holds_the_page_up_for_a_second_at_most(node, monkeypatc
         raise PeerUnavailableError("late")
 
     elect(node)
-    node.transport.down = {"b", "c"}  # or they would still answer heartbeats
+    # A peer that has answered a heartbeat while the page waits counts as slow, not as down.
+    node.dispatcher.close()
+    node.clock.skipped += 0.1
     monkeypatch.setattr(node.transport, "call", hang)
     monkeypatch.setattr(survey, "PAGE_SECONDS", 0.05)
     try:
