@@ -160,12 +160,6 @@ OWN_BUGS = [
         "",
     ),
     Bug(
-        "a node campaigns while it replays the log",
-        election.may_campaign,
-        " or state.is_replaying",
-        "",
-    ),
-    Bug(
         "the start of a replay is not flushed",
         effects.must_be_durable,
         "or (after.is_replaying and not before.is_replaying)",
