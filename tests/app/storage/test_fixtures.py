@@ -7,6 +7,7 @@ from django.apps import apps
 from django.contrib.auth.models import Group
 from django.core import serializers
 from django.core.management import CommandError, call_command
+from django.db import connection
 
 from raft_config import config
 from raft_config.cluster.report.finding_types import Level
@@ -114,14 +115,28 @@ def test_fixture_of_the_values_reaches_the_processes_of_a_new_site(node, dump):
     path = dump("raft_config.StoredValue")
     call_command("flush", interactive=False, verbosity=0)
     assert config.LIMIT == 10
-    polled = poll_node("default").identity
+    other_process = VersionFile(get_config())
+    seen = other_process.token()
 
     call_command("loaddata", path, verbosity=0)
 
     assert config.LIMIT == 20
-    assert poll_node("default").identity != polled
+    assert other_process.token() != seen
+    assert not Node.objects.exists()  # so that the node can still get its id
     config.set("LIMIT", 40)
     assert config.LIMIT == 40
+
+
+def test_data_migration_loads_a_fixture_before_the_node_has_all_its_columns(load_row):
+    field = Node._meta.get_field("role_lag")
+    with connection.schema_editor() as editor:
+        editor.remove_field(Node, field)
+    try:
+        load_row("StoredValue")
+    finally:
+        with connection.schema_editor() as editor:
+            editor.add_field(Node, field)
+    assert StoredValue.objects.exists()
 
 
 @pytest.fixture
