@@ -15,7 +15,7 @@ from ..schema.formatting import count_remark
 
 WIDTHS_PER_LINE: Final = 4
 NARROWING: Final = 5
-"""If a line is too long, each of its values gets this many times less room."""
+"""If the line of a list is too long, each of its values gets this many times less room."""
 
 
 def changed_value(
@@ -31,9 +31,14 @@ def changed_value(
     describe = partial(summarize, name, old, new, is_temporary=is_temporary, is_expiry=is_expiry)
     line_length = WIDTHS_PER_LINE * width
     sentence = describe(Style(width=width))
-    if len(sentence) > line_length:  # cutting the line would drop the counts of its last lists
+    if len(sentence) > line_length and _is_list(name):  # a cut would drop the last counts
         sentence = describe(Style(width=width // NARROWING))
     return shorten(sentence, line_length)
+
+
+def _is_list(name: str) -> bool:
+    setting = setting_of(name)
+    return setting is not None and isinstance(setting.default, list | tuple)
 
 
 def coming_value(name: str, present: str | None, new: str | None, width: int) -> str:

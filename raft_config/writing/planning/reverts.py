@@ -25,7 +25,7 @@ from ...live.setting_state import (
 )
 from ...node.node import get_node
 from ...schema import SchemaError, declared
-from ...schema.conditions.localized import all_of
+from ...schema.wording import labels_of
 from ...state_machine import NEST_VERSION, is_end
 from ..building.unknown_parts import value_to_set_again
 from ..forecasting.consequences import Consequence, ConsequenceKind, Effects, timeline_consequence
@@ -48,7 +48,7 @@ class Restoration(ChangePlan):
         differences, consequences = super().effects_with(encoding, present, reader, wording)
         names = self._scheduled_since(present, reader)
         if names and wording.joins_settings:
-            labels = all_of(map(wording.name, names))
+            labels = labels_of(names, label=wording.name)
             consequences.append(_still_scheduled("", labels))
         for name in names:
             if not wording.joins_settings:

@@ -80,7 +80,7 @@ def test_restore_says_once_that_scheduled_changes_stay(editor):
 
     for page in (editor.text(url), text_of(editor.send(url))):
         assert page.count("A restore does not cancel") == 1
-        assert "what was scheduled for LIMIT and LOOSE since." in page
+        assert "what was scheduled for LIMIT, LOOSE since." in page
     assert plan_restore(index).effects().warnings == {
         name: f"A restore does not cancel what was scheduled for {name} since."
         for name in ("LIMIT", "LOOSE")
