@@ -9,6 +9,7 @@ from raft_config import health
 from raft_config.checks.database_online import check_peers_are_the_members
 from raft_config.cluster.operate import recovery
 from raft_config.cluster.report import overview
+from raft_config.core.events import Drain
 from raft_config.core.state import NodeState
 from raft_config.exceptions import NotLeaderError
 from raft_config.exchange import export
@@ -81,7 +82,8 @@ def test_its_doctor_says_only_that_it_waits_for_its_leader(without_a, keys, capl
     node = rejoin_and_cut_off(without_a, keys)
     assert codes(without_a, "a") == ["waits-for-leader"]
     with without_a.on("a"):
-        assert overview.read().health is overview.Health.NO_QUORUM
+        shown = overview.read()
+        assert (shown.health, shown.nodes) == (overview.Health.NO_QUORUM, ())
         assert list(check_peers_are_the_members(node.config)) == []
     assert "raft_recover" not in without_a.findings("a")[0].remedy + caplog.text
 
@@ -92,6 +94,15 @@ def test_its_doctor_says_to_wait_while_the_entries_arrive(stuck):
     (finding,) = stuck.findings("a")
     assert finding.code == "not-a-member"
     assert finding.remedy.startswith("Wait: the leader is sending it the settings")
+
+
+@pytest.mark.parametrize("words", ["remove a", "remove b", "promote a", "list"])
+def test_commands_for_members_do_not_act_on_those_of_long_ago(stuck, words):
+    options = () if words == "list" else ("--yes",)
+    with stuck.on("a"):
+        ended = run(*words.split(), *options, command="raft_members")
+    assert (ended.code == 0) is (words == "list")
+    assert stuck.running["b"].state.configuration.by_id.keys() == {"a", "b", "c"}
 
 
 def test_it_joins_again_if_it_is_removed_meanwhile(stuck):
@@ -167,11 +178,36 @@ def test_the_others_report_a_node_that_has_split_off_and_name_the_way_back(split
     await_one_cluster(split)
 
 
-def test_the_others_never_take_it_for_their_leader_even_if_they_have_none(split):
+def test_it_is_not_advised_for_a_recovery_even_if_its_log_looks_more_complete(split):
     split.stop("c")
     split.run(8)
-    assert "split-off" in codes(split, "b")
-    assert "removed" not in codes(split, "b")
+    with split.on("a") as node:  # it has been elected in one term after the other
+        for _ in range(5):
+            node.process(Drain(drained=True), Drain(drained=False))
+            split.skip(2)
+            node.tick()
+    assert node.state.last_log_term > split.running["b"].state.last_log_term
+
+    found = {finding.code: finding for finding in split.findings("b")}
+    assert {"no-quorum", "split-off"} <= found.keys()
+    assert not {"removed", "disagreement"} & found.keys()
+    assert "on node b" in found["no-quorum"].remedy
+    operate(split, "b", "raft_recover")
+    assert split.served()["b"] == REAL
+
+
+def test_it_is_not_reported_as_damaged(split):
+    leader = next(split.running[name] for name in "bc" if split.running[name].state.is_leader)
+    leader.journal.note("disagreement", subject="a")
+    assert codes(split, leader.node_id) == ["no-spare-voter", "split-off"]
+
+
+def test_permanent_learner_that_has_split_off_is_reported_too(without_a):
+    with earlier_release():
+        rejoin_and_cut_off(without_a, joining("a", member="b") | {"LEARNER": True})
+    heal(without_a)
+    without_a.run(8)
+    assert [codes(without_a, name) for name in "bc"] == [["no-spare-voter", "split-off"]] * 2
 
 
 def test_learner_that_is_catching_up_has_not_split_off(stuck):
