@@ -146,6 +146,25 @@ def test_it_is_no_copy_of_the_machine_at_its_former_url(stuck, monkeypatch):
     await_one_cluster(stuck)
 
 
+def test_founding_member_that_has_missed_the_start_is_still_advised_to_recover(sites):
+    """It is a voter from its first entry on, so `raft_recover` accepts it."""
+    sites.replace("a")
+    for node_id in "abc":
+        sites.start(node_id, IN_CLUSTER | SMALL_BATCHES)
+    late = sites.running["c"]
+    sites.is_lost = lambda envelope: envelope.recipient == "c"
+    run_until(sites, lambda: sites.running["a"].state.commit_index > 1)
+    with sites.on("a") as node:
+        node.propose([put("LIMIT", REAL, f"missed {n}") for n in range(9)], timeout_seconds=5)
+    sites.is_lost = lambda envelope: envelope.recipient == "c" and late.state.last_log_index > 0
+    run_until(sites, lambda: late.state.last_log_index > 0)
+    sites.stop("a")
+    sites.stop("b")
+    sites.run(4)
+    assert late.state.is_replaying
+    assert codes(sites, "c")[0] == "no-quorum"
+
+
 # -- a node that has split off under an earlier release
 
 

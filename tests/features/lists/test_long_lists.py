@@ -267,6 +267,17 @@ def test_history_tells_scheduled_and_requested_lists_from_the_list_of_that_time(
     assert f"40 items (with first@example.org and without {NAMES[0]})" in history
 
 
+@pytest.mark.parametrize("is_trimmed", [False, True])
+def test_history_compares_with_the_default_only_if_it_is_complete(
+    deploy, editor, monkeypatch, is_trimmed
+):
+    menus(deploy, default=NAMES)
+    config.set("MENU", SWAPPED, apply_at=in_days(1))
+    if is_trimmed:
+        monkeypatch.setattr("raft_config.history.records.oldest_index", lambda: 1)
+    assert (f"40 items (with {NEW}" in editor.text(HISTORY)) is not is_trimmed
+
+
 def test_default_is_told_from_a_list_of_its_size(deploy, editor):
     menus(deploy, default=NAMES)
     config.MENU = SWAPPED
