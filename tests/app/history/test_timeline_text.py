@@ -1,5 +1,6 @@
 """How a given timeline is written: in a sentence, as a bar, and as data for programs."""
 
+from dataclasses import replace
 from datetime import datetime
 
 import pytest
@@ -105,6 +106,16 @@ def test_long_bar_shows_the_changes_around_its_focus_and_counts_the_others():
 def test_longer_period_is_wider_in_the_bar():
     _present, *periods, _last = timeline_bar_segments(rising_fee(1, 2, 52, 152), TIMES)
     assert [period.width for period in periods] == [1, 2, 3]
+
+
+@pytest.mark.parametrize(("group", "width"), [("Club", 1), ("Club" * 20, 3)])
+def test_value_with_a_long_description_of_its_rules_is_wide_in_the_bar(group, width):
+    timeline = rising_fee(1, 2, 1000)
+    first, short, *others = timeline.changes
+    with_rules = state("FEE", Conditional(1, {f"group is {group}": 2, f"user is {group}": 3}))
+    changes = (first, replace(short, state=with_rules), *others)
+    bar = timeline_bar_segments(replace(timeline, changes=changes), TIMES)
+    assert bar[1].width == width
 
 
 def test_value_that_never_changes_has_no_bar():
