@@ -18,8 +18,8 @@ pytestmark = REAL_NODES
 HEADINGS = re.findall(
     r"^## (.+)", (ROOT / "docs/cluster/operations.md").read_text("utf-8"), re.MULTILINE
 )
-RESTART, RESTORE, STAGING, MOVE, GROW, SHRINK, REPLACE, ADD, RECOVER = HEADINGS
-"""A new section needs a test here."""
+RESTART, RESTORE, STAGING, MOVE, GROW, SHRINK, REPLACE, APART, ADD, RECOVER = HEADINGS
+"""A new section needs a test here. That of APART is in test_replay.py."""
 
 RETURN = ("Return to the default database", "deploy/databases.md")
 

@@ -2,17 +2,20 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 
 import pytest
 
 from benchmarks.nodes import wait_for
 from tests.system.e2e.growing import Cluster
+from tests.system.installed.site import ROOT
 
 from .diagnosis import await_remedy, await_voters, run_commands
 from .machine import page
 from .membership import await_one_cluster, install, url_of
 from .operator import REAL_NODES, change, edit_settings, refusal, start, stop
+from .test_procedures import APART
 
 pytestmark = REAL_NODES
 
@@ -66,6 +69,13 @@ def test_node_catches_up_by_itself_once_its_link_is_repaired(without_a: Cluster)
     await_one_cluster(without_a, "new")
 
 
+def commands_of_the_manual() -> list[list[str]]:
+    page_text = (ROOT / "docs/cluster/operations.md").read_text("utf-8")
+    _, _, rest = page_text.partition(f"\n## {APART}\n")
+    section, _, _ = rest.partition("\n## ")
+    return [command.split() for command in re.findall(r"`manage\.py ([^`]+)`", section)]
+
+
 @pytest.mark.follows("split-off")
 def test_node_that_has_split_off_under_an_earlier_release_comes_back(without_a: Cluster) -> None:
     cut = start_with_cut_link(without_a, AS_IN_1_3_0)
@@ -77,6 +87,8 @@ def test_node_that_has_split_off_under_an_earlier_release_comes_back(without_a: 
 
     remedy = await_remedy(without_a, "c", "split-off", "raft_members remove a")
     assert "split-off" in refusal(without_a, "b", "raft_doctor")
-    assert "made apart" in without_a.do("a", "raft_config", "history")
+    history, *way_back = commands_of_the_manual()
+    assert "made apart" in without_a.do("a", *history)
+    assert [" ".join(words) in remedy for words in way_back] == [True, True]
     run_commands(without_a, remedy)
     await_one_cluster(without_a, "new")
