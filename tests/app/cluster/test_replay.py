@@ -221,6 +221,19 @@ def test_it_is_not_reported_as_damaged(split):
     assert codes(split, leader.node_id) == ["no-spare-voter", "split-off"]
 
 
+def test_its_other_values_at_the_same_index_accuse_no_healthy_node(without_a):
+    with earlier_release():
+        node = rejoin_and_cut_off(without_a, joining("a", member="b"))
+    without_a.stop("c")
+    missing = without_a.running["b"].state.last_applied - node.state.last_applied
+    with without_a.on("a"):
+        changes = [put("LIMIT", OTHER, f"apart {n}") for n in range(missing)]
+        node.propose(changes, timeout_seconds=5)
+    assert node.state.last_applied == without_a.running["b"].state.last_applied
+    assert "split-off" in codes(without_a, "b")
+    assert "disagreement" not in codes(without_a, "b")
+
+
 def test_permanent_learner_that_has_split_off_is_reported_too(without_a):
     with earlier_release():
         rejoin_and_cut_off(without_a, joining("a", member="b") | {"LEARNER": True})

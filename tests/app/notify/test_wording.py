@@ -85,6 +85,20 @@ def test_list_that_is_cut_has_its_count(configure, hook, old, new, counts):
         assert re.findall(r"\((\d+) in all\)", line) == list(map(str, counts))
 
 
+def test_value_of_an_edited_rule_is_cut_sooner_and_has_its_count_too(configure, hook):
+    configure(hook.target, declared={"IDS": Setting([0])})
+    old, new = (Conditional([], {rule: IDS[:30]}) for rule in ("user is a", "user is one of a, b"))
+    old_text, new_text = (ChangePlan({"IDS": value}).differences()[0].new for value in (old, new))
+    assert "(30 in all)" in changed_value("IDS", old_text, new_text, 300)
+
+
+def test_long_line_about_texts_uses_all_its_room(configure, hook):
+    configure(hook.target, declared={"TERMS": Setting("")})
+    with_rules = Conditional("", {f"group is {size}": f"{size} {TERMS}" for size in SIZES})
+    new_text = ChangePlan({"TERMS": with_rules}).differences()[0].new
+    assert TERMS[:200] in changed_value("TERMS", None, new_text, 300)
+
+
 def test_list_that_is_cut_in_a_consequence_has_its_count():
     assert brief(Setting([], type=list[int]), IDS, 20) == "1000, 1001, 1002, 10… (500 in all)"
     assert "500" not in brief(Setting([], type=list[int], secret=True), IDS, 2)
