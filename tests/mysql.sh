@@ -18,7 +18,8 @@ pid=
 trap '[ -z "$pid" ] || { kill -KILL $pid; wait $pid; } 2>/dev/null || true; rm -rf "$dir"' EXIT
 fail() { cat "$dir/log" >&2; exit 1; }
 
-options=(--no-defaults --datadir="$dir/data" --user="$(id -un)")
+# A server that starts deletes all temporary tables in its tmpdir, also those of others.
+options=(--no-defaults --datadir="$dir/data" --tmpdir="$dir" --user="$(id -un)")
 if [[ $("$server" --version) == *MariaDB* ]]; then
     mariadb-install-db "${options[@]}" --auth-root-authentication-method=normal --skip-test-db \
         >"$dir/log" 2>&1 || fail

@@ -107,7 +107,9 @@ class MariaDB(Server):
 
     def _options(self):
         as_root = ["--user=root"] * (os.geteuid() == 0)
-        return "--no-defaults", f"--datadir={self.folder}/data", *as_root
+        # A server that starts deletes all temporary tables in its tmpdir, also those of others.
+        folders = (f"--datadir={self.folder}/data", f"--tmpdir={self.folder}")
+        return "--no-defaults", *folders, *as_root
 
     def install(self):
         options = ("--auth-root-authentication-method=normal", "--skip-test-db")

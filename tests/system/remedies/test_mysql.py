@@ -36,7 +36,9 @@ def run(socket: Path, statement: str) -> None:
 def socket(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
     """Of a MariaDB with a binary log."""
     folder = tmp_path_factory.mktemp("db")
-    own = ["--no-defaults", f"--datadir={folder}/data", f"--user={getpass.getuser()}"]
+    # A server that starts deletes all temporary tables in its tmpdir, also those of others.
+    folders = [f"--datadir={folder}/data", f"--tmpdir={folder}"]
+    own = ["--no-defaults", *folders, f"--user={getpass.getuser()}"]
     install = ["mariadb-install-db", *own, "--auth-root-authentication-method=normal"]
     subprocess.run(install, check=True, capture_output=True)  # noqa: S603 - ours
     found = folder / "socket"
