@@ -99,7 +99,7 @@ def _check_flag_edit(name: str, attribute: str, items: Sequence[Any]) -> str:
 
 
 def _refuse_empty(items: Sequence[Any]) -> None:
-    """An empty item comes from a variable that is not set, and would match a missing attribute."""
+    """An empty item comes from a variable that is not set."""
     for item in items:
         if item is None or (isinstance(item, str) and not item.strip()):
             raise InvalidCommandError(noop("An item cannot be empty."))
