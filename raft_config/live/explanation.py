@@ -14,6 +14,7 @@ from django.utils.translation import gettext as _
 from ..exceptions import InvalidCommandError, noop
 from ..schema import MASK, Conditional, Setting, declared, display, own
 from ..schema.conditions.conditional import ALL, FLAGS, NODE, Clause, Condition, parse_condition
+from ..schema.conditions.operators import EQUALITIES, NEGATIONS, SEGMENTS
 from ..schema.conditions.phrases import phrase
 from ..schema.conditions.segments import BoundClause
 from ..schema.resolution import declared_salt
@@ -238,7 +239,7 @@ def _check_comparisons(condition: Condition, visitor: Visitor) -> _ConditionChec
             return _ConditionCheck(
                 holds=False, reason=no_such_list(clause.segment), is_unreadable=True
             )
-        elif _is_unknown(clause.attribute, visitor):
+        elif _is_unknown(clause.attribute, visitor) and not _lists_username(clause, holds=holds):
             unknown.add(clause.attribute)
         elif not holds:
             facts = {"condition": clause.phrase, "who": visitor_name(visitor)}
@@ -249,6 +250,13 @@ def _check_comparisons(condition: Condition, visitor: Visitor) -> _ConditionChec
     if unknown:
         return _unavailable(unknown)
     return _ConditionCheck(holds=True, reason=_("it holds for %s") % visitor_name(visitor))
+
+
+def _lists_username(clause: Clause, *, holds: bool) -> bool:
+    """Whether the clause lists what was typed as the user, which shows that it is a username."""
+    if clause.attribute != "user" or clause.operator not in (*EQUALITIES, *SEGMENTS):
+        return False
+    return not holds if clause.operator in NEGATIONS else holds
 
 
 def _check_share(
@@ -264,6 +272,8 @@ def _check_share(
     position = condition.visitor_position(visitor, salt)
     if basis and _is_unknown(basis, visitor):
         return _unavailable({basis})
+    if not basis and _is_unknown("user", visitor):
+        return _unavailable({"user"})
     if position == math.inf and basis:
         return _ConditionCheck(
             holds=False, reason=_("%(who)s has no %(attribute)s") % {"who": who, "attribute": basis}
@@ -294,7 +304,9 @@ def _is_unknown(attribute: str, visitor: Visitor) -> bool:
     )
 
 
-def _unavailable(attributes: Iterable[str]) -> _ConditionCheck:
+def _unavailable(attributes: set[str]) -> _ConditionCheck:
+    if "user" in attributes:
+        return _ConditionCheck(None, _("it depends on the username, which may not be this address"))
     missing = ", ".join(f"{name}=…" for name in sorted(attributes))
     return _ConditionCheck(None, _("add %s to find out") % missing)
 
@@ -383,4 +395,14 @@ def described_visitor(
         raise InvalidCommandError(noop("There is no user %(name)s."), name=username)
     visitor = visitor_class(None, user=user, **attributes)
     visitor.reader = reader
+    if isinstance(user, str) and _may_be_only_an_address(user):
+        visitor.unavailable |= {"user"}
     return visitor
+
+
+def _may_be_only_an_address(name: str) -> bool:
+    """Whether an account may have this mail address, but another username."""
+    users = user_model()
+    if users is None or "@" not in name:
+        return False
+    return bool(users.get_email_field_name() != users.USERNAME_FIELD)

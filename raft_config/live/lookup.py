@@ -94,4 +94,4 @@ def missing_attributes(explanation: Explanation, visitor: Visitor) -> list[str]:
         others = (clause for clause in condition.comparisons if clause.attribute not in unknown)
         if unknown and all(clause.holds(visitor) for clause in others):
             missing |= unknown
-    return sorted(missing)
+    return sorted(missing - {"user"})  # that is not typed as an attribute
