@@ -82,7 +82,7 @@ def from_variable(setting: DeclaredType[Any], text: str) -> str:
     items = written_items(setting, setting_labels(setting))
     text = items.with_commas_as_separators(text)
     with suppress(ValidationError):  # `Setting.parse` reports it, and hides a secret
-        if items.is_table(text):  # nobody puts a table into a variable
+        if items.table_problem(text):  # nobody puts a table into a variable
             return json.dumps(items.parse_lines(text))
     return text
 
