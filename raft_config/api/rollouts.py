@@ -28,14 +28,12 @@ class RolloutView(WritingView):
     def post(self, _request: Request, name: str) -> Response:
         """Give the value to the visitors of each step in turn, and then to everybody."""
         self.require_known_and_changeable(name)
-        values, warnings = clean_values({name: self.body["value"]}, {})
+        values = clean_values({name: self.body["value"]}, {})
         steps = [(step["if"], step["duration"]) for step in self.body["steps"]]
         options = {key: self.body[key] for key in self.body.keys() & {"guard", "min_requests"}}
         options["expected_index"] = self.body.get("expected")
         self._read_latest(name)
-        return self.submit(
-            lambda: changes.plan_rollout(name, values[name], steps, **options), warnings
-        )
+        return self.submit(lambda: changes.plan_rollout(name, values[name], steps, **options))
 
     @operation(
         "change_rollout", answers.WrittenSerializer, 404, body=inputs.ChangeRolloutSerializer

@@ -57,10 +57,7 @@ class TimelineView(SettingsView):
 
 class ScheduleWritingView(WritingView):
     def change(
-        self,
-        schedule_id: int,
-        plan_for: Callable[[int], ChangePlan | Cancellation],
-        warnings: writes.Warnings | None = None,
+        self, schedule_id: int, plan_for: Callable[[int], ChangePlan | Cancellation]
     ) -> Response:
         """Write, if the user may change every setting of this scheduled change."""
 
@@ -72,7 +69,7 @@ class ScheduleWritingView(WritingView):
             self.require_all_changeable(names)
             return plan_for(schedule_id)
 
-        return self.submit(make_plan, warnings)
+        return self.submit(make_plan)
 
 
 class ScheduleView(ScheduleWritingView):
@@ -91,8 +88,8 @@ class ScheduleView(ScheduleWritingView):
         if not (raw_values or times):
             raise problems.invalid({"": [_("There is nothing to change.")]})
         self.require_changeable(raw_values)
-        values, warnings = writes.clean_values(raw_values, self.body.get("when", {}))
-        return self.change(schedule_id, lambda id_: plan_edit(id_, values, **times), warnings)
+        values = writes.clean_values(raw_values, self.body.get("when", {}))
+        return self.change(schedule_id, lambda id_: plan_edit(id_, values, **times))
 
 
 class EndView(ScheduleWritingView):

@@ -11,7 +11,6 @@ import logging
 from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import ExitStack
 from dataclasses import replace
-from datetime import timedelta
 from http import HTTPStatus
 from typing import Any
 
@@ -28,10 +27,11 @@ from .. import history, permissions
 from ..approvals import requests
 from ..conf.translation import localized_message
 from ..exceptions import ConflictError, OutcomeUnknownError
+from ..exchange.json_values import is_sent_back
+from ..history.states import current_state
 from ..live import wait_until_applied
 from ..live.cache import latest
 from ..schema import MASK, Conditional, declared
-from ..schema.text import is_doubtful_duration
 from ..state_machine import Origin
 from ..writing.admitting import gate
 from ..writing.answering.outcomes import WriteOutcome, write
@@ -50,7 +50,6 @@ from .problems import Problem
 logger = logging.getLogger("raft_config")
 
 PlanMaker = Callable[[], ChangePlan | Cancellation | None]
-Warnings = Mapping[str, Sequence[str]]
 
 
 class WritingView(SettingsView):
@@ -155,7 +154,6 @@ class WritingView(SettingsView):
     def submit(
         self,
         make_plan: Callable[[], ChangePlan | Cancellation],
-        warnings: Warnings | None = None,
         conflict_status: HTTPStatus = HTTPStatus.CONFLICT,
     ) -> Response:
         """Make the change and answer. For a dry run, only check it and show what it would do."""
@@ -166,11 +164,11 @@ class WritingView(SettingsView):
                 plan = self._prepare(plan)
             plan.validate()
             self._check_expected(plan, conflict_status)
-            return self.preview(plan, warnings=warnings)
+            return self.preview(plan)
         if self.request.method == "DELETE":
             self._refuse_dry_run_in_body()
         outcome = self.write(make_plan, conflict_status)
-        return self.outcome_response(outcome, warnings)
+        return self.outcome_response(outcome)
 
     def write(self, make_plan: PlanMaker, status: HTTPStatus = HTTPStatus.CONFLICT) -> WriteOutcome:
         """Write the plan. `status` is the HTTP status to use for a conflict."""
@@ -214,22 +212,16 @@ class WritingView(SettingsView):
         elif self._dry_run_warnings is None:
             self._dry_run_warnings = catch_up_or_warn()
 
-    def preview(
-        self, plan: ChangePlan | Cancellation, *, warnings: Warnings | None = None, **extra: Any
-    ) -> Response:
-        """Answer a dry run. `warnings` are added to the plan's own warnings."""
+    def preview(self, plan: ChangePlan | Cancellation, **extra: Any) -> Response:
+        """Answer a dry run."""
         effects = plan.dry_run(self.request.user)
         effects.consequences.extend(self._dry_run_warnings or ())
         changes = answers.ChangedSerializer(sorted(effects.differences), many=True).data
         data = {"dry_run": True, "changes": changes, **extra, **effects.as_data()}
-        _add_warnings(data, warnings)
         return Response(data)
 
-    def outcome_response(self, outcome: WriteOutcome, warnings: Warnings | None = None) -> Response:
-        """Answer 200 for a change that is applied here, 202 for one that is stored for later.
-
-        `warnings` are added to the outcome's own warnings.
-        """
+    def outcome_response(self, outcome: WriteOutcome) -> Response:
+        """Answer 200 for a change that is applied here, 202 for one that is stored for later."""
         index = outcome.index
         pending = {}
         if outcome.waiting:
@@ -238,13 +230,7 @@ class WritingView(SettingsView):
         elif outcome.schedule_id:
             pending = {"schedule_id": outcome.schedule_id}
         data = {"index": index, "request_id": self.author.request_id, **outcome.as_data()}
-        _add_warnings(data, warnings)
         return uncached(data | pending, HTTPStatus.ACCEPTED if pending else HTTPStatus.OK)
-
-
-def _add_warnings(data: dict[str, Any], warnings: Warnings | None) -> None:
-    for name, texts in (warnings or {}).items():
-        data.setdefault("warnings", {}).setdefault(name, []).extend(texts)
 
 
 def _validate_names(plan: ChangePlan) -> None:
@@ -281,10 +267,9 @@ def _conflict(error: ConflictError, expected: Mapping[str, int], status: HTTPSta
 
 def clean_values(
     raw: Mapping[str, Any], when: Mapping[str, Sequence[Mapping[str, Any]]]
-) -> tuple[dict[str, Any], dict[str, list[str]]]:
-    """The values with their conditions, and warnings, both by name. Raises Problem 400."""
+) -> dict[str, Any]:
+    """The values with their conditions, by name. Raises Problem 400."""
     values: dict[str, Any] = {}
-    warnings: dict[str, list[str]] = {}
     errors = {name: [_("Send its value for everybody, too.")] for name in when.keys() - raw}
 
     def clean(name: str, sent: Any) -> Any:
@@ -293,17 +278,9 @@ def clean_values(
             raise ValidationError(_("This is the mask, not a value."))
         if not setting.is_secret and sent == setting.to_json(latest().values[name]):
             return setting.from_json(sent)
-        value = setting.clean_json(sent)
-        if isinstance(value, timedelta) and is_doubtful_duration(sent):
-            text = _(
-                "%(sent)s was stored as %(stored)s (hours:minutes:seconds). Whole numbers of 1000 "
-                "or more are read as microseconds, and other numbers as seconds. Send a string "
-                'like "90s" or "250ms".'
-            )
-            facts = {"sent": sent, "stored": setting.write(value)}
-            shown = dict.fromkeys(facts, MASK) if setting.is_secret else facts
-            warnings.setdefault(name, []).append(text % shown)
-        return value
+        if setting.kind.stored == "timedelta" and is_sent_back(current_state(name), sent):
+            return setting.from_json(sent)
+        return setting.clean_json(sent)
 
     for name, raw_value in raw.items():
         try:
@@ -316,7 +293,7 @@ def clean_values(
             errors[name] = [str(problems.INVALID_SECRET)] if is_hidden else error.messages
     if errors:
         raise problems.invalid(errors)
-    return values, warnings
+    return values
 
 
 # -- what a change expects

@@ -9,8 +9,9 @@ from __future__ import annotations
 import json
 import re
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
+from datetime import timedelta
 from decimal import Decimal
 from typing import Any, Final
 
@@ -19,9 +20,11 @@ from django.utils.translation import gettext as _
 
 from ..conf.translation import localized_message
 from ..exceptions import InvalidImportError
-from ..schema import SchemaError, Setting, present_names, resolve
-from ..schema.list_input import from_variable
-from ..schema.strict_json import require_json, too_deep
+from ..schema import Conditional, SchemaError, Setting, present_names, resolve
+from ..schema.list_input import from_variable, takes_items
+from ..schema.lists import in_quotes_if_needed, is_json
+from ..schema.strict_json import require_json, require_known_form, salt_in, too_deep
+from ..schema.text import is_typed_seconds
 
 EXPORT_FORMAT: Final = 1
 
@@ -53,10 +56,17 @@ class GivenValue:
     """Why the value cannot be read. This is only an error if the name belongs to a setting."""
     is_variable: bool = False
     """Whether it is from a .env file, where commas separate the items of a list."""
+    is_preference: bool = False
+    """Whether django-dynamic-preferences wrote it, which has its own format for lists."""
 
     @property
     def is_only_switch(self) -> bool:
         return self.is_off is not None and not self.value
+
+    @property
+    def is_plain_json(self) -> bool:
+        """Whether it is from an object of names and values, perhaps as `get --json` printed it."""
+        return not (self.is_text or self.is_stored_form or self.is_exact or self.problem)
 
     def read_as(self, setting: Setting) -> Any:
         """The value for this setting. Raises SchemaError, ValidationError."""
@@ -65,11 +75,28 @@ class GivenValue:
             return setting.clean(list(self.item_texts))
         if self.problem:
             raise self.problem
-        is_number = setting.kind.stored in {"float", "decimal"}
-        if self.is_exact and is_number and re.fullmatch(r"-?\d+\.\d+", str(self.value)):
-            return setting.clean(Decimal(str(self.value)))
         if self.is_stored_form:
-            return self._decoded_as(setting)
+            return _read_stored_form(setting, self.value)
+        if self.is_exact:
+            return self._read_dumped(setting)
+        if setting.kind.stored == "timedelta" and _is_number(self.value):
+            is_seconds = is_typed_seconds(self.value)
+            return setting.clean(self.value) if is_seconds else setting.clean_json(self.value)
+        return self._read_as_typed(setting)
+
+    def _read_dumped(self, setting: Setting) -> Any:
+        stored = setting.kind.stored
+        if stored in {"float", "decimal"} and re.fullmatch(r"-?\d+\.\d+", str(self.value)):
+            return setting.clean(Decimal(str(self.value)))
+        if stored == "timedelta" and _is_number(self.value):
+            return setting.clean(float(self.value))  # seconds, however many
+        if self.is_preference and self.value is None and not setting.nullable:
+            return setting.parse("")
+        if self.is_preference and self.is_text and takes_items(setting):
+            return setting.parse(_preference_as_lines(self.value))
+        return self._read_as_typed(setting)
+
+    def _read_as_typed(self, setting: Setting) -> Any:
         # In a JSON file, "[1]" is a string for a JSON setting, but is parsed for a list setting.
         if isinstance(self.value, str) and (self.is_text or setting.kind_name != "json"):
             text = from_variable(setting, self.value) if self.is_variable else self.value
@@ -78,19 +105,36 @@ class GivenValue:
             return setting.clean(setting.items.converted(self.value, self.item_texts))
         return setting.clean(self.value)
 
-    def _decoded_as(self, setting: Setting) -> Any:
-        try:
-            # json.dumps gives the same string on every Python version. `decode_given` rejects
-            # anything that is not an encoded value.
-            return setting.clean(setting.decode_given(json.dumps(self.value)))
-        except SchemaError:
-            # The file may have been edited by hand: the type is right, but the value is written as
-            # it would be typed into a form.
-            if isinstance(self.value, dict) and self.value.keys() == {"type", "value"}:
-                text = self.value["value"]
-                if self.value["type"] == setting.kind.stored and isinstance(text, str):
-                    return setting.parse(text)
+
+def _is_number(value: object) -> bool:
+    return isinstance(value, int | float) and not isinstance(value, bool)
+
+
+def _read_stored_form(setting: Setting, entry: Any) -> Any:
+    """Read an entry of an export. Raises SchemaError, ValidationError."""
+    # json.dumps gives the same string on every Python version. `decode_given` rejects anything that
+    # is not an encoded value.
+    text = json.dumps(entry)
+    try:
+        return setting.clean(setting.decode_given(text))
+    except SchemaError:
+        if not (isinstance(entry, dict) and entry.get("type") == setting.kind.stored):
             raise
+    # The type is right, so the file may have been edited by hand.
+    require_known_form(text)
+    value = _read_edited(setting, entry["value"])
+    cases = [(condition, _read_edited(setting, raw)) for condition, raw in entry.get("if", [])]
+    return setting.clean(Conditional(value, cases, salt_in(text)) if cases else value)
+
+
+def _read_edited(setting: Setting, raw: Any) -> Any:
+    """Read one value of an export. It may be written as people do, like 4 for 4.0."""
+    try:
+        return setting.load(setting.kind.stored, raw)
+    except SchemaError:
+        if not (isinstance(raw, str) or _is_number(raw) or setting.kind.stored == "json"):
+            raise
+    return GivenValue(raw, is_text=isinstance(raw, str)).read_as(setting)
 
 
 @dataclass(frozen=True, slots=True)
@@ -100,6 +144,8 @@ class SettingsFile:
     values: Mapping[str, GivenValue] = field(repr=False)  # some may be secret
     has_secrets: bool = False
     """Whether the file was exported with secrets, so that a missing secret is intentional."""
+    skipped_models: Names = ()
+    """The models in a dump whose rows belong to one user or object, and so are not settings."""
 
     def values_for(self, settings: Mapping[str, Setting]) -> tuple[dict[str, GivenValue], Names]:
         """Return the values by the current names of `settings`, and the file's unknown names.
@@ -162,7 +208,7 @@ def settings_in(content: object) -> SettingsFile:
     except SchemaError as error:
         raise InvalidImportError(_("the file %s") % localized_message(error)) from error
     if isinstance(content, list) and content and all(map(_is_dumped_row, content)):
-        return collect_values(_read_dump(content))
+        return _read_dump(content)
     if not isinstance(content, dict) or not content:
         raise InvalidImportError(_("the file holds no settings"))
     if not content.keys() & {"format", "settings"}:
@@ -200,10 +246,8 @@ def _is_dumped_row(row: object) -> bool:
     )
 
 
-def _read_dump(rows: list[dict[str, Any]]) -> Iterator[tuple[str, GivenValue]]:
+def _read_dump(rows: list[dict[str, Any]]) -> SettingsFile:
     """The names and values in what `manage.py dumpdata` writes."""
-    # A row that belongs to one user or object is not a site-wide setting. Its model is reported as
-    # skipped.
     skipped_models = set()
     site_wide_rows = []
     for row in rows:
@@ -212,14 +256,14 @@ def _read_dump(rows: list[dict[str, Any]]) -> Iterator[tuple[str, GivenValue]]:
             site_wide_rows.append(row)
         else:
             skipped_models.add(row["model"])
-    for model in skipped_models:
-        yield model, GivenValue(None)
     entries = [_read_row(row) for row in site_wide_rows]
     counts = Counter(name for _section, name, _entry in entries)
+    values = []
     for section, name, entry in entries:
         # django-dynamic-preferences names its settings this way.
         whole_name = f"{section}__{name}" if section else name
-        yield whole_name, replace(entry, short_name=name if counts[name] == 1 else "")
+        values.append((whole_name, replace(entry, short_name=name if counts[name] == 1 else "")))
+    return replace(collect_values(values), skipped_models=tuple(sorted(skipped_models)))
 
 
 def _read_row(row: dict[str, Any]) -> tuple[object, str, GivenValue]:
@@ -234,16 +278,33 @@ def _read_row(row: dict[str, Any]) -> tuple[object, str, GivenValue]:
     if name is None or key is None:
         problem = _("the dump has rows of %s, which have no name and value")
         raise InvalidImportError(problem % row["model"])
-    entry = GivenValue(fields[key], is_text=isinstance(fields[key], str), is_exact=True)
+    is_text = isinstance(fields[key], str)
+    is_preference = key == "raw_value"
+    entry = GivenValue(fields[key], is_text=is_text, is_exact=True, is_preference=is_preference)
     return fields.get("section"), str(name), entry
+
+
+def _preference_as_lines(text: str) -> str:
+    """Rewrite a multiple choice, in which a comma separates, and two commas stand for one."""
+    items = [item.replace(",,", ",") for item in re.findall(r"[^,]+(?:,,[^,]*)*", text)]
+    # A preference of another class may hold a list that somebody has typed.
+    is_typed = is_json(text) or "\n" in text or any(item != item.strip() for item in items)
+    return text if is_typed else "\n".join(map(in_quotes_if_needed, items))
 
 
 def _constance_value(name: str, text: object) -> Any:
     def unwrap(decoded: dict[str, Any]) -> Any:
-        return decoded["__value__"] if decoded.keys() == {"__type__", "__value__"} else decoded
+        if decoded.keys() != {"__type__", "__value__"}:
+            return decoded
+        value = decoded["__value__"]
+        if decoded["__type__"] == "timedelta" and _is_number(value):
+            return timedelta(seconds=value)
+        return value
 
     try:
         return None if text is None else json.loads(str(text), object_hook=unwrap)
+    except OverflowError as error:
+        raise InvalidImportError({name: _("is not valid")}) from error
     except RecursionError as error:
         raise InvalidImportError({name: localized_message(too_deep())}) from error
     except ValueError as error:

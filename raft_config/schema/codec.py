@@ -512,6 +512,8 @@ class Cleaner(Codec[T]):
         if offline:
             cleaned = self._clean_without_database(value)
         else:
+            if self.kind.stored == "timedelta":
+                schema.text.require_clear_seconds(value)
             cleaned = self._clean_with_field(self._constant_field or self._field(), value)
         try:
             return self._round_trip(cleaned)

@@ -30,6 +30,7 @@ from django.utils.duration import duration_string
 from django.utils.translation import gettext_lazy as _
 
 from ..exceptions import noop
+from .strict_json import MAX_INTEGER
 
 Moment = TypeVar("Moment", dt.date, dt.time, dt.datetime)
 
@@ -56,9 +57,7 @@ _PART: Final = rf"(?<!\d)(\d+(?:\.\d+)?)\s*({'|'.join(_UNITS)})(?![a-z])\s*"
 _SHORT_CLOCK: Final = r"((?:-?\d+ (?:days?, )?)?-?)(\d+):(\d+)"
 _DAYS_AND_NUMBER: Final = r"(-?\d+ (?:days?, )?)(\d+)"
 
-_MINUTE: Final = 60  # in seconds; the others in microseconds
-_MILLISECOND: Final = 1000
-_TENTH_OF_SECOND: Final = 100_000
+_MILLISECOND: Final = 1000  # in microseconds
 _SECOND: Final = 1_000_000
 
 _BOOLEANS: Final = {
@@ -198,22 +197,36 @@ def _two_durations(text: str) -> tuple[str, str] | None:
 def duration_in_json(raw: object) -> object:
     """Convert a JSON number to microseconds. Raises ValidationError if its unit is ambiguous.
 
-    The API writes microseconds, but people and other programs usually mean seconds. No setting is
-    shorter than a millisecond, so `90` means 90 seconds. `3600` and `2592000` are rejected: they
-    are whole minutes if read as seconds, and implausible as microseconds.
+    We print microseconds, but people and other programs usually mean seconds. Settings are rarely
+    shorter than a millisecond, so `90` is 90 seconds. `90000000` is how we print that.
     """
     if isinstance(raw, bool) or not isinstance(raw, int | float):
         return raw
     if abs(raw) < _MILLISECOND or raw != int(raw):
         return round(raw * _SECOND)
-    if raw % _MINUTE == 0 and raw % _TENTH_OF_SECOND != 0:
-        raise _ambiguous(str(raw), f'"{raw}s"', f'"{raw / _MILLISECOND:g}ms"')
-    return raw
+    if raw % _SECOND != 0:
+        number = int(raw)
+        raise _ambiguous(str(number), f'"{number}s"', f'"{Decimal(number) / _MILLISECOND}ms"')
+    return int(raw)
 
 
-def is_doubtful_duration(raw: object) -> bool:
-    """Whether the sender may have meant another unit. Whole seconds in microseconds are clear."""
-    return isinstance(raw, int | float) and raw % _SECOND != 0
+def is_typed_seconds(raw: object) -> bool:
+    """Whether a number is as people type seconds, like 3600, and not as we print a duration."""
+    if isinstance(raw, bool) or not isinstance(raw, int | float) or raw % _SECOND == 0:
+        return False
+    is_whole_days = raw % seconds_in("d") == 0
+    is_whole_minutes = raw % seconds_in("m") == 0
+    return is_whole_days or (is_whole_minutes and raw % _MILLISECOND != 0)
+
+
+def require_clear_seconds(given: object) -> None:
+    """Raise ValidationError for seconds that look like our JSON, where 300000000 is 5 minutes."""
+    is_number = isinstance(given, int) and abs(given) <= MAX_INTEGER
+    if not (is_number or isinstance(given, str)):
+        return
+    text = str(given).strip()
+    if match := re.fullmatch(r"(-?[1-9]\d*)000000", text):
+        raise _ambiguous(text, f"{match[1]}s", f"{text}s")
 
 
 def parse_lines(text: str) -> str:

@@ -54,6 +54,8 @@ def test_dry_run_shows_what_an_import_would_change(api):
     file = file_of(
         MAX_ITEMS=("int", 40), THEME=("text", "dark"), NONE=("int", 1), SENDER=("text", "a@b.org")
     )
+    assert api.post("import/?dry_run=true", file).data["unknown"] == ["NONE"]
+    del file["settings"]["NONE"]
     response = api.post("import/?dry_run=true&prune=true", file)
     assert response.data == {
         "dry_run": True,
@@ -63,7 +65,7 @@ def test_dry_run_shows_what_an_import_would_change(api):
             {"name": "SENDER", "old": None, "new": {"value": "a@b.org"}},
         ],
         "unchanged": ["THEME"],
-        "unknown": ["NONE"],
+        "unknown": [],
         "from_environment": [],
     }
     assert config.MAX_ITEMS == 30
@@ -139,9 +141,12 @@ def test_hidden_setting_is_unknown_to_an_import(logged_in):
     change({"SENDER": "x@example.com", "BANNER": "x"})
     shopkeeper = logged_in("change Shop")
     file = file_of(MAX_ITEMS=("int", 40), SENDER=("text", "x@example.com"), NONE=("int", 1))
-    response = shopkeeper.post("import/?prune=true", file)
+    refusal = problem(shopkeeper.post("import/?prune=true", file), 400, "invalid")
+    assert "not settings (NONE, SENDER)" in refusal["errors"][""][0]
+    response = shopkeeper.post("import/", file)
     assert response.status_code == 200, response.data
     assert (response.data["unchanged"], response.data["unknown"]) == ([], ["NONE", "SENDER"])
+    assert shopkeeper.post("import/?prune=true", {"MAX_ITEMS": 40}).status_code == 200
     assert (config.MAX_ITEMS, config.BANNER, config.SENDER) == (40, "", "x@example.com")
 
 
@@ -159,7 +164,7 @@ def test_import_does_not_reveal_whether_a_guess_at_a_secret_is_right(logged_in):
 def test_prune_is_refused_if_the_user_sees_no_setting_of_the_file(logged_in):
     change({"BANNER": "x"})
     response = logged_in("change Shop").post("import/?prune=true", {"SENDER": "y@example.com"})
-    assert "no name in the file is a setting" in problem(response, 400, "invalid")["errors"][""][0]
+    assert "not settings (SENDER)" in problem(response, 400, "invalid")["errors"][""][0]
     assert config.BANNER == "x"
 
 

@@ -371,28 +371,33 @@ def test_values_that_do_not_fit_together_are_reported(api, update_raft_config):
 
 
 @pytest.mark.parametrize(
-    ("sent", "text", "is_doubtful"),
-    [
-        (999, "00:16:39", True),
-        (1000, "00:00:00.001000", True),
-        (86_400_000, "00:01:26.400000", True),
-        (90_000_000, "00:01:30", False),
-        ("1000s", "00:16:40", False),
-    ],
+    ("sent", "text"), [(900, "00:15:00"), (90_000_000, "00:01:30"), ("1000s", "00:16:40")]
 )
-def test_doubtful_duration_gets_a_warning_with_what_was_stored(
-    api, update_raft_config, sent, text, is_doubtful
-):
+def test_duration_with_one_meaning_is_stored(api, update_raft_config, sent, text):
+    update_raft_config(SETTINGS={"TTL": Setting(dt.timedelta(hours=1))})
+    assert "warnings" not in api.put("TTL/", {"value": sent}).data
+    assert api.get("TTL/").data["text"] == text
+
+
+@pytest.mark.parametrize("sent", [1000, 3600, 5000, 250_000, 86_400_000, "300000000"])
+def test_duration_with_two_meanings_is_refused(api, update_raft_config, sent):
     update_raft_config(SETTINGS={"TTL": Setting(dt.timedelta(hours=1))})
     conditional = {"values": {"TTL": "2h"}, "when": {"TTL": [{"if": "staff", "value": sent}]}}
     for response in (api.patch("", conditional), api.put("TTL/", {"value": sent})):
-        warnings = response.data.get("warnings", {}).get("TTL", [])
-        assert (
-            sum(f"{sent} was stored as {text} " in warning for warning in warnings) == is_doubtful
-        )
+        (message,) = problem(response, 400, "invalid")["errors"]["TTL"]
+        assert f"“{sent}” has two meanings" in message
+
+
+def test_client_may_send_back_each_duration_that_it_reads(api, update_raft_config):
+    update_raft_config(SETTINGS={"TTL": Setting(dt.timedelta(milliseconds=5))})
+    api.put("TTL/", {"value": "250ms", "when": [{"if": "staff", "value": "1.5s"}]})
+    api.put("TTL/", {"value": "60ms", "apply_at": "2999-01-01T00:00Z"})
     read = api.get("TTL/").data
-    assert read["text"] == api.get("history/").data["changes"][0]["new"]["text"] == text
-    assert "warnings" not in api.put("TTL/", {"value": read["value"], "when": []}).data
+    assert api.put("TTL/", {"value": read["value"], "when": read["when"]}).status_code == 200
+    assert api.get("TTL/").data["when"] == read["when"]
+    for sent in (read["default"], 60_000):
+        assert api.put("TTL/", {"value": sent}).status_code == 200
+        assert api.get("TTL/").data["value"] == sent
 
 
 def test_rule_that_makes_no_difference_is_saved_with_a_warning(api):

@@ -55,6 +55,14 @@ def test_diff_with_a_file_tells_what_it_would_take_to_be_like_it(file):
     assert run("diff", file(NOTE=("text", "kept"))).code == 0
 
 
+def test_diff_reports_a_name_that_is_not_declared(file):
+    path = file(MAX_ITMES=("int", 40))
+    ended = run("diff", path)
+    assert (ended.code, ended.lines) == (6, ["MAX_ITMES: in the file, but not declared here"])
+    assert run("diff", path, "--json").json == {"MAX_ITMES": {"unknown": True}}
+    assert run("import", path, "--prune", "--dry-run").code == 1
+
+
 def test_diff_between_indexes_and_from_one_until_now():
     first = run("set", "MAX_ITEMS=30", "--json").json["index"]
     second = run("set", "MAX_ITEMS=40", "NOTE=new", "--json").json["index"]

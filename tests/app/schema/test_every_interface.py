@@ -175,6 +175,7 @@ IN_JSON = [
     (DURATION, 90, dt.timedelta(seconds=90)),
     (DURATION, 90.5, dt.timedelta(seconds=90.5)),
     (DURATION, 90_000_000, dt.timedelta(seconds=90)),  # microseconds, as the API writes it
+    (DURATION, 5000, Refused('Write "5000s" or "5ms".')),
     (DURATION, 2_592_000, Refused('Write "2592000s" or "2592ms".')),
     (LIST, ["a"], ["a"]),
     (CHOICE, 7, 7),
