@@ -1,7 +1,6 @@
-"""Warns an editor who renames or deletes a user or a group that a rule or a named list names.
+"""Warns an editor who renames or deletes a user or a group that rules or named lists still name.
 
-Rules do not follow a rename. That would bypass approval, and a customer could keep a flag by taking
-a listed name for a moment.
+`background.renames` calls this, and says when the rules follow a rename.
 
 The settings are searched after the commit, so a failure cannot break the editor's transaction, and
 a change that is rolled back gets no warning.
@@ -9,12 +8,11 @@ a change that is rolled back gets no warning.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from typing import Any, Final
 from urllib.parse import urlencode
 
 from django.contrib import messages
-from django.contrib.auth import get_user_model
 from django.db import transaction
 from django.urls import NoReverseMatch, reverse
 from django.utils.functional import lazy
@@ -30,33 +28,23 @@ _LOST: Final = "_raft_config_lost_names"
 """The attribute of the request that collects names, so that a bulk action gets one warning."""
 
 
-def note_save(request: Any, instance: Any, using: str) -> None:
-    """Call this before a user or a group is saved."""
-    kind, field = _kind_and_field(instance)
-    stored = type(instance)._base_manager.using(using).filter(pk=instance.pk)  # noqa: SLF001
-    with transaction.atomic(using):  # a failed query must not break the outer transaction
-        old_name = stored.values_list(field, flat=True).first()
-    if old_name is not None and old_name != getattr(instance, field):
-        _warn_after_commit(request, kind, str(old_name), using)
-
-
-def note_deletion(request: Any, instance: Any, using: str) -> None:
-    """Call this before a user or a group is deleted."""
-    kind, field = _kind_and_field(instance)
-    _warn_after_commit(request, kind, str(getattr(instance, field)), using)
-
-
-def _kind_and_field(instance: Any) -> tuple[str, str]:
-    if isinstance(instance, get_user_model()):
-        return "user", instance.USERNAME_FIELD
-    return "group", "name"
-
-
-def _warn_after_commit(request: Any, kind: str, name: str, using: str) -> None:
+def warn_after_commit(
+    request: Any, kind: str, name: str, using: str, is_followed: Callable[[], bool] | None
+) -> None:
+    """`kind` is "user" or "group". `is_followed` is None unless the rules are about to follow."""
     by_kind: dict[str, _LostNames] = vars(request).setdefault(_LOST, {})
     lost = by_kind.setdefault(kind, _LostNames(request, kind))
-    lost.pending.add(name)
-    transaction.on_commit(lost.check_pending, using, robust=True)
+    if is_followed is None:
+        lost.pending.add(name)  # at once, so that a bulk action searches the settings only once
+
+    def check() -> None:
+        if is_followed is not None:
+            lost.pending.add(name)
+            if is_followed():
+                lost.followed.add(name)
+        lost.check_pending()
+
+    transaction.on_commit(check, using, robust=True)
 
 
 class _LostNames:
@@ -68,6 +56,7 @@ class _LostNames:
 
     def __init__(self, request: Any, kind: str) -> None:
         self.pending: set[str] = set()
+        self.followed: set[str] = set()
         self._request = request
         self._kind = kind
         self._affected: dict[str, None] = {}
@@ -86,7 +75,7 @@ class _LostNames:
         for setting, names in names_by_setting(self._kind).items():
             if setting not in viewable or viewable[setting].is_secret:
                 # Do not compare: the warning would reveal who is in that setting.
-                self._unchecked |= lost_names
+                self._unchecked |= lost_names - self.followed
             elif names & lost_names:
                 self._affected[setting] = None
                 self._still_named |= names & lost_names
@@ -97,17 +86,14 @@ class _LostNames:
             messages.warning(self._request, lazy(self._unchecked_warning, str)())
 
     def _affected_warning(self) -> SafeString:
-        text = _(
-            "Live settings still name %s. Rules do not follow a rename or a deletion, so check "
-            "these settings and their scheduled changes:"
-        )
+        text = _("Live settings still name %s. Check these settings and their scheduled changes:")
         text %= quoted_names(sorted(self._still_named))
         return format_html("{} {}", text, _links(self._request, self._affected))
 
     def _unchecked_warning(self) -> str:
         text = _(
             "Live settings that you may not view could still name %s. Ask one of their editors to "
-            "check, because rules do not follow a rename or a deletion."
+            "check."
         )
         return text % quoted_names(sorted(self._unchecked))
 

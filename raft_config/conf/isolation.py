@@ -7,6 +7,8 @@
   only in its own test classes (`refuse_real_database`, `may_open_other_databases`).
 - **Nothing works in the background.** No thread drives the node, polls for changes, supervises a
   roll-out or deletes files (`may_work_in_background`).
+- **Rules do not follow a renamed user or group,** because a test may count the queries of a save
+  (`follows_renames`).
 - **Queries use the test's connection,** because no other sees the test's data, and a kept one would
   outlive its database (`connection_belongs_to_test`).
 - **A slow database is waited for,** so that a test passes on a slow machine too (`waits_longer`).
@@ -80,6 +82,11 @@ def may_open_other_databases() -> bool:
 
 def may_work_in_background() -> bool:
     """Whether threads for timed work may start, and keep running."""
+    return not is_under_test()
+
+
+def follows_renames() -> bool:
+    """Whether the save of a user or a group may make further queries, and rewrite rules."""
     return not is_under_test()
 
 

@@ -58,7 +58,7 @@ class BaseValue:
     def conflict_with(self, earlier: Shown) -> str:
         """A message if the value has changed since `earlier`. A changed rule does not count."""
         present = self.as_shown()
-        if present.index == earlier.index:
+        if present.index == earlier.index and not earlier.was_rewritten_to(present):
             return ""
         if self.setting.is_secret:
             return _("Somebody else has changed this in the meantime.")

@@ -10,7 +10,7 @@ from typing import Any
 from ..live.setting_state import SettingState, state_in
 from ..schema import SchemaError, Setting
 from ..schema.encryption import token_of
-from ..schema.strict_json import MAX_INTEGER, parse_json
+from ..schema.strict_json import MAX_INTEGER, parse_cases, parse_json
 from .unreadable import decode_each, may_show
 
 
@@ -23,6 +23,15 @@ class Shown:
 
     index: int
     text: str | None
+
+    def was_rewritten_to(self, present: Shown) -> bool:
+        """Whether the value has followed a renamed user or group since. That keeps its index."""
+        if not (self.index and self.index == present.index and self.text and present.text):
+            return False
+        try:
+            return self.text != present.text and parse_cases(self.text) != parse_cases(present.text)
+        except SchemaError:  # written by a later release
+            return False
 
 
 def dump_shown(shown: Mapping[str, Shown]) -> str:

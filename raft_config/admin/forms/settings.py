@@ -89,7 +89,13 @@ class EditorForm(WhenForm):
     def changed_since_shown(self, names: Iterable[str]) -> list[str]:
         """The names that somebody has changed since the page was shown."""
         present = self.present()
-        return [name for name in names if present[name].index != self.seen[name].index]
+        return [name for name in names if present[name].index != self._expected_index(name)]
+
+    def _expected_index(self, name: str) -> int:
+        """The index that the page showed, or one that conflicts if the value was rewritten."""
+        seen = self.seen[name]
+        present = shown_state(self.settings[name], setting_state_of(name, self.stored))
+        return 0 if seen.was_rewritten_to(present) else seen.index
 
     def _only_known(self, shown: Mapping[str, Shown] | None) -> dict[str, Shown]:
         if not shown:
@@ -195,7 +201,7 @@ class EditorForm(WhenForm):
         for name in values:
             if self.cleaned_data.get(CHOICE + name) == BOTH:
                 values[name] = self.merged[name]
-        expected = {name: self.seen[name].index for name in [*values, *reset]}
+        expected = {name: self._expected_index(name) for name in [*values, *reset]}
         return ChangePlan(values, reset, expected=expected)
 
     def plan_id(self) -> str:

@@ -1,7 +1,7 @@
 """Finds stored rules that name a group, a user or an attribute that does not exist (any more).
 
-Rules use names instead of ids, because ids differ between nodes. So after a group is renamed, its
-members lose the flag, and nothing else would report that.
+Rules use names instead of ids, because ids differ between nodes. They cannot follow every rename
+(see `background.renames`). A group's members then lose the flag, and nothing else reports that.
 """
 
 from __future__ import annotations

@@ -73,7 +73,7 @@ def test_users_are_copied_by_name_and_one_without_is_mentioned(site):
     found = run("import_waffle")
     assert rules("PLAN") == ["user is one of ada"]
     assert "rows whose users__username is empty are not copied" in found.out
-    assert "If you rename one, correct its rules" in found.out
+    assert "If you rename one, correct its rules" not in found.out  # they follow on a single site
     run("import_waffle", "--overwrite", "--relation", "users=customer")
     assert rules("PLAN") == ["customer is one of 4, 5"]
 

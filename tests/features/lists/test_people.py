@@ -13,8 +13,8 @@ from django.urls import ResolverMatch
 from django.utils.safestring import SafeString
 
 from raft_config import Conditional, Setting, config, rollouts
-from raft_config.admin import renames
 from raft_config.admin.forms.visitor import VisitorForm
+from raft_config.background import renames
 from raft_config.exceptions import InvalidCommandError
 from raft_config.middleware import settings_for_visitor
 from tests.app.admin.conftest import LIST, text_of
@@ -23,6 +23,12 @@ from tests.app.api.conftest import Api
 from .conftest import FOR_BETA, UNLESS_BLOCKED, colleague, in_days, on_for, page
 
 UNCHECKED = "The usernames were not checked, because you may not view users."
+
+
+@pytest.fixture(autouse=True)
+def _rules_do_not_follow(monkeypatch):
+    """As in a cluster. `test_renames` is about a single site."""
+    monkeypatch.setattr(renames, "follows_renames", lambda: False)
 
 
 @pytest.fixture
@@ -122,7 +128,7 @@ def test_warning_does_not_reveal_who_is_in_a_list_that_became_secret(deploy, edi
 
 def test_login_and_a_new_group_in_the_admin_are_not_checked(editor, client, monkeypatch):
     checked = []
-    monkeypatch.setattr(renames, "note_save", lambda *arguments: checked.append(arguments))
+    monkeypatch.setattr(renames, "before_save", lambda *arguments: checked.append(arguments))
     User.objects.create_user("kim", password="sesame", is_staff=True)
     client.post("/admin/login/", {"username": "kim", "password": "sesame"})
     editor.post("/admin/auth/group/add/", {"name": "Jury"})
@@ -162,9 +168,11 @@ def test_rename_that_is_rolled_back_gets_no_warning(editor, panel, monkeypatch):
     assert rename(editor, panel, "Jury") == []
 
 
-@pytest.mark.parametrize("step", ["note_save", "names_by_setting"])
+@pytest.mark.parametrize(
+    "step", ["background.renames._stored_name", "admin.renames.names_by_setting"]
+)
 def test_failure_is_logged_and_the_rename_is_saved(editor, panel, monkeypatch, caplog, step):
-    monkeypatch.setattr(renames, step, lambda *_: 1 / 0)
+    monkeypatch.setattr(f"raft_config.{step}", lambda *_: 1 / 0)
     rename(editor, panel, "Jury")
     assert Group.objects.get().name == "Jury"
     assert "ZeroDivisionError" in caplog.text

@@ -25,6 +25,7 @@ from django.db import DatabaseError, models
 from django.utils.translation import gettext as _
 
 from ....checks.source.project_names import FlagUse
+from ....conf import get_config
 from ....conf.loader import has_locale_middleware, site_languages
 from ....exceptions import noop
 from ....schema import Conditional, SchemaError, declared
@@ -326,7 +327,7 @@ def _general_notes(values: Mapping[str, Any], kinds: set[type]) -> Iterator[str]
             )
             yield text % kind.__name__
     rules = (value for value in values.values() if isinstance(value, Conditional))
-    if any(value.attributes & EXACT for value in rules):
+    if get_config().is_in_cluster and any(value.attributes & EXACT for value in rules):
         yield _(
             "Rules know users and groups by name. If you rename one, correct its rules: the admin "
             "and raft_doctor show which."
