@@ -25,6 +25,7 @@ from ..writing.forecasting.differences import Difference
 from ..writing.forecasting.trial import Clash, Present
 from ..writing.planning.plan import ChangePlan
 from ..writing.planning.schedule_changes import Replacement
+from .fingerprints import fingerprint_of_effects
 from .forms.why_and_when import Period
 from .switched_off import with_missed_changes
 from .timing import timing_in_words
@@ -197,6 +198,12 @@ class ChangePreview(EffectsInWords):
         self.period = period
         differences, consequences = self.plan.effects(user, WORDING, Present(stored))
         super().__init__(differences, consequences, period)
+        self.differences = differences
+
+    def fingerprint(self, *more: object) -> str:
+        """The fingerprint of a page that shows this preview, and `more`."""
+        times = [moment.timestamp() if moment else None for moment in self.period]
+        return fingerprint_of_effects(self.differences, self.consequences, times, *more)
 
     @property
     def is_scheduled_already(self) -> bool:

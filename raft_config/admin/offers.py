@@ -12,7 +12,8 @@ from django.utils.translation import gettext as _
 from django.utils.translation import ngettext
 
 from .. import history
-from ..exceptions import InvalidCommandError
+from ..exceptions import ConflictError, InvalidCommandError
+from ..history.states import current_state
 from ..rollouts.changes import TAKE_BACK, plan_action
 from ..schema import label_of
 from ..state_machine import Value
@@ -97,10 +98,13 @@ def _take_back_offers(preview: ChangePreview) -> list[Offer]:
             continue
         name = consequence.name
         # The roll-out may be over by now, or only be scheduled.
-        with suppress(InvalidCommandError):
-            plan = plan_action(name, TAKE_BACK)
+        with suppress(InvalidCommandError, ConflictError):
+            rollout = current_state(name).unfinished_rollout
+            if rollout is None:
+                continue
+            plan = plan_action(name, TAKE_BACK, rollout_id=rollout.id)
             label = _("Take back the roll-out of %s instead") % label_of(name)
-            offers.append(Offer(f"take back {name}", label, plan))
+            offers.append(Offer(f"take back {name} {rollout.id}", label, plan))
     return offers
 
 

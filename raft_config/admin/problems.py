@@ -58,8 +58,13 @@ OUTDATED: Final = not_stored(
 )
 """For invalid hidden fields: the page is from another release, or the request was handcrafted."""
 CHANGED_MEANWHILE: Final = not_stored(
-    _("Somebody has changed one of these settings since you opened this page."),
+    _("Something that this page showed has changed since you opened it."),
     _("Below is what would be changed now. Check it, and press the button again."),
+    HTTPStatus.CONFLICT,
+)
+ANOTHER_ROLLOUT: Final = not_stored(
+    _("The roll-out that this page showed is over, and another one is under way."),
+    _("Check what is below, and press the button again."),
     HTTPStatus.CONFLICT,
 )
 LOST_SECRET: Final = not_stored(

@@ -20,6 +20,7 @@ from django.utils.translation import gettext as _
 from .. import history, permissions
 from ..conf.translation import localized_message
 from ..exceptions import RaftConfigError, StaleRequestError
+from ..live.cache import latest
 from ..models import Change, ScheduledChange, StoredValue
 from ..schema import label_of, labels_of, setting_of
 from ..state_machine import Origin, is_internal
@@ -30,11 +31,20 @@ from ..writing.answering.replay import Replay
 from ..writing.building.command_builder import Author, username_of
 from ..writing.forecasting.consequences import ConsequenceKind, Effects, muted_warnings
 from ..writing.planning.undo import can_undo
+from ..writing.sending.delivery import catch_up_to_plan
 from .base import PageAdmin
 from .change_preview import EffectsInWords, without_repetitions
 from .csrf import is_confirmation
+from .fingerprints import is_as_shown
 from .forms.why_and_when import CommentForm
-from .problems import INVALID, PageProblem, not_stored, problem_of, visible_errors
+from .problems import (
+    CHANGED_MEANWHILE,
+    INVALID,
+    PageProblem,
+    not_stored,
+    problem_of,
+    visible_errors,
+)
 from .unanswered_saves import forget, remember, saving
 from .wording import WORDING
 
@@ -131,6 +141,34 @@ class SavingView:
     def next_url(self, names: Sequence[str]) -> str:
         """The URL to redirect to after these settings were saved."""
         return self.page.list_url(self.request, names[0] if names else "")
+
+    def catch_up(self, names: Sequence[str], request_id: str) -> HttpResponseBase | None:
+        """Catch up with the leader, so that a confirmed page is compared with current values.
+
+        Return a response if that fails, or if it shows that the form is saved already.
+        """
+        request_id = self.fixed_request_id or request_id
+        version = latest().version
+        try:
+            with saving(self.request, names, request_id):
+                catch_up_to_plan(request_id)
+        except RaftConfigError as error:
+            return self.handle_error(error)
+        was_behind = latest().version != version
+        return self.respond_to_retry(request_id) if was_behind else None
+
+    def respond_if_changed(
+        self,
+        fingerprint: str,
+        request_id: str,
+        show: Callable[[PageProblem], HttpResponseBase],
+    ) -> HttpResponseBase | None:
+        """Show the new preview, unless the confirmed page had this `fingerprint`."""
+        if is_as_shown(self.request, fingerprint):
+            return None
+        # After a double click, the difference is the change that this very form has made.
+        retry = self.respond_to_retry(self.fixed_request_id or request_id)
+        return retry or show(CHANGED_MEANWHILE)
 
     def save(
         self, make_plan: Callable[[], Writable], names: Sequence[str], request_id: str

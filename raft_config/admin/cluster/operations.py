@@ -1,7 +1,7 @@
 """Cluster operations: show the effect on the quorum, confirm, and write an audit entry.
 
     GET  transfer/?node_id=b    the plan, and the button that does it
-    POST transfer/?node_id=b    plans it again, and performs it
+    POST transfer/?node_id=b    plans it again, and performs it if the plan is the same
 
 `cluster.operate.operations` does the work. These pages cannot force an operation that it refuses.
 """
@@ -30,7 +30,8 @@ from ...node.node import get_node
 from ...writing.building.command_builder import username_of
 from ..base import PageAdmin
 from ..csrf import is_confirmation
-from ..problems import PageProblem
+from ..fingerprints import fingerprint_of, is_as_shown
+from ..problems import CHANGED_MEANWHILE, PageProblem
 
 logger = logging.getLogger("raft_config")
 
@@ -123,14 +124,22 @@ def operate(page: PageAdmin, action: OperationLabels, request: HttpRequest) -> H
     url = get_node().config.url
     context: dict[str, Any] = {"action": action, "operation": operation, "own_url": url}
     show = partial(page.render, request, "operate", str(action.title), **context)
+    if not is_complete:
+        return show(plan=None)
     try:
-        if not is_complete:
-            return show(plan=None)
-        if not is_confirmation(request):
-            return show(plan=cluster.plan(operation))
+        plan = cluster.plan(operation)
+    except (RaftConfigError, DatabaseFailure) as error:
+        return show(problem=_operation_problem(error, is_preview=True))
+    fingerprint = fingerprint_of(plan.text)
+    if not is_confirmation(request):
+        return show(plan=plan, fingerprint=fingerprint)
+    would_act = not (plan.refusal or plan.is_done)
+    if would_act and not is_as_shown(request, fingerprint):
+        return show(plan=plan, fingerprint=fingerprint, problem=CHANGED_MEANWHILE)
+    try:
         _perform(operation)
     except (RaftConfigError, DatabaseFailure) as error:
-        return show(problem=_operation_problem(error, is_preview=not is_confirmation(request)))
+        return show(problem=_operation_problem(error, is_preview=False))
     messages.success(request, str(action.done) % {"node": operation.node_id})
     return HttpResponseRedirect(page.url("changelist"))
 

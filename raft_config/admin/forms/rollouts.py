@@ -34,6 +34,7 @@ class ActionForm(CommentForm):
 
     action = forms.ChoiceField(choices=[(action, action) for action in changes.ACTIONS])
     index = forms.IntegerField(min_value=0)
+    rollout_id = forms.CharField(required=False)
 
 
 @dataclass(frozen=True, slots=True)

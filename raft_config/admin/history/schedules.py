@@ -18,7 +18,8 @@ from ...history.states import current_states
 from ...history.timeline_text import gaps_in_words
 from ...node.node import get_node
 from ...state_machine import Scheduled, is_end
-from ...writing.forecasting.consequences import ConsequenceKind
+from ...writing.forecasting.consequences import ConsequenceKind, Effects
+from ...writing.planning.plan import ChangePlan
 from ...writing.planning.schedule_changes import Cancellation, find_scheduled, plan_end
 from ...writing.planning.successors import find_successor
 from ...writing.planning.undo import plan_undo
@@ -27,6 +28,7 @@ from ..carried_input import posted_fields
 from ..change_preview import missing_driver
 from ..changes import scheduled_rows, short_labels, stored_values
 from ..csrf import accepts_continuation
+from ..fingerprints import fingerprint_of_effects
 from ..plan_review import PlanReview
 from ..problems import PageError, PageProblem, bad_request, message_of, not_found
 from ..saving import SavingView
@@ -102,11 +104,16 @@ class ScheduledPages(PageAdmin):
 
     def _end_review(self, request: HttpRequest, schedule_id: int) -> PlanReview:
         title = _("End now: %s") % short_labels(_find_changeable(request, schedule_id).values)
-        try:
-            plan = plan_end(schedule_id)
-        except (InvalidCommandError, NotPendingError) as error:
-            raise PageError(bad_request(message_of(error))) from error
-        return PlanReview(self, request, title, _("End now"), "", lambda: plan)
+
+        def make_plan() -> ChangePlan:
+            try:
+                return plan_end(schedule_id)
+            except NotPendingError as error:
+                raise _not_pending() from error
+            except InvalidCommandError as error:
+                raise PageError(bad_request(message_of(error))) from error
+
+        return PlanReview(self, request, title, _("End now"), "", make_plan)
 
     def _respond_once(
         self, request: HttpRequest, build: Callable[[], SavingView]
@@ -148,6 +155,12 @@ class CancelPage(SavingView):
         request_id = self.form.request_id("cancel", self.schedule_id)
         if response := self.respond_to_retry(request_id):
             return response
+        if response := self.catch_up(self.plan.names, request_id):
+            return response
+        self.row = _find_changeable(self.request, self.schedule_id)  # as it is after catching up
+        fingerprint = fingerprint_of_effects(*self._effects())
+        if response := self.respond_if_changed(fingerprint, request_id, self.show):
+            return response
         return self.save(lambda: self.plan, self.plan.names, request_id)
 
     def handle_error(self, error: RaftConfigError | ValidationError) -> HttpResponseBase:
@@ -159,7 +172,7 @@ class CancelPage(SavingView):
         is_from_list = "list" in self.request.GET
         return super().next_url(names) if is_from_list else self.page.url("changelist")
 
-    def show(self, problem: PageProblem | None = None) -> HttpResponseBase:
+    def _effects(self) -> Effects:
         # When undoing a change that replaced other scheduled changes, the page says that those will
         # not be restored.
         is_undo = "undo" in self.request.GET and not is_end(self.row)
@@ -169,19 +182,25 @@ class CancelPage(SavingView):
         kinds_in_template = ConsequenceKind.CANCELS, ConsequenceKind.END_DROPPED
         consequences = [effect for effect in consequences if effect.kind not in kinds_in_template]
         if is_end(self.row):
-            title = _("Keep for good: %s") % short_labels(self.plan.names)
             # A long list is shown as its difference from the one that would have returned.
             returning = self.row.values
             differences = [
                 difference._replace(old=returning.get(difference.name, difference.old))
                 for difference in differences
             ]
+        return Effects(differences, consequences)
+
+    def show(self, problem: PageProblem | None = None) -> HttpResponseBase:
+        differences, consequences = self._effects()
+        if is_end(self.row):
+            title = _("Keep for good: %s") % short_labels(self.plan.names)
         else:
             title = _("Cancel a scheduled change")
         return self.render(
             "cancel",
             title,
             problem,
+            fingerprint=fingerprint_of_effects(differences, consequences),
             is_end=is_end(self.row),
             keeps_rollout=any(effect.kind is ConsequenceKind.ROLLOUT for effect in consequences),
             due_at=with_zone(self.row.apply_at),

@@ -21,12 +21,13 @@ from ...writing.admitting.authors import is_author
 from ...writing.answering.outcomes import WriteOutcome
 from ...writing.building.command_builder import Author
 from ...writing.forecasting.change_effects import effects_of
-from ...writing.forecasting.consequences import ConsequenceKind
+from ...writing.forecasting.consequences import ConsequenceKind, Effects
 from ...writing.forecasting.differences import Difference
 from ...writing.forecasting.trial import Present
 from ..base import PageAdmin
 from ..bylines import author_of, sentences_of_request
 from ..changes import RequestRow, request_rows
+from ..fingerprints import fingerprint_of_effects
 from ..problems import PageProblem, not_found
 from ..saving import SavingView
 from ..times import with_zone
@@ -107,10 +108,27 @@ class RequestPage(SavingView):
         status = self.request.POST.get("_answer")
         if status not in DECISIONS:
             return self.show()
+        request_id = self.form.request_id(status, self.number)
+        if status == RequestStatus.APPROVED and (response := self._check_approval(request_id)):
+            return response
         make_plan = partial(
             requests.plan_answer, self.number, RequestStatus(status), Author(self.request.user)
         )
-        return self.save(make_plan, self.names, self.form.request_id(status, self.number))
+        return self.save(make_plan, self.names, request_id)
+
+    def _check_approval(self, request_id: str) -> HttpResponseBase | None:
+        """Show the page again if an approval would now have other effects than it showed."""
+        if response := self.catch_up(self.names, request_id):
+            return response
+        change_request = self._find_request()
+        if not requests.waiting_for(self.request.user, [change_request]):
+            return None  # saving says why it cannot be approved
+        fingerprint = fingerprint_of_effects(*self._effects(change_request))
+        return self.respond_if_changed(fingerprint, request_id, self.show)
+
+    def _effects(self, change_request: ChangeRequest) -> Effects:
+        wording = WORDING._replace(time=with_zone)
+        return requests.effects_of_request(change_request, self.request.user, wording)
 
     def handle_error(self, error: RaftConfigError | ValidationError) -> HttpResponseBase:
         # If the answer was stored after all, the request is closed and has no form to send again.
@@ -132,8 +150,8 @@ class RequestPage(SavingView):
         is_open = change_request.status == RequestStatus.OPEN
         (row,) = request_rows([(change_request.number, change_request)], user)
         outdated = is_open and requests.why_outdated(change_request, user)
-        wording = WORDING._replace(time=with_zone)
-        differences, consequences = requests.effects_of_request(change_request, user, wording)
+        differences, consequences = self._effects(change_request)
+        fingerprint = fingerprint_of_effects(differences, consequences)
         cancels = isinstance(change_request.command, CancelSchedule)
         has_period = any(effect.kind is ConsequenceKind.PERIOD for effect in consequences)
         before_heading, after_heading = _column_headings(change_request, differences)
@@ -150,6 +168,7 @@ class RequestPage(SavingView):
             "request",
             _("Request %d") % change_request.number,
             problem,
+            fingerprint=fingerprint,
             row=row,
             author=author_of(change_request.note, expected=sentences_of_request(change_request)),
             is_open=is_open,

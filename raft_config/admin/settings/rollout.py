@@ -5,6 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Sequence
 from dataclasses import replace
+from functools import partial
 
 from django.contrib import messages
 from django.core.exceptions import PermissionDenied, ValidationError
@@ -12,22 +13,25 @@ from django.http import HttpRequest, HttpResponseBase
 from django.template.response import TemplateResponse
 from django.utils.translation import gettext as _
 
-from ...exceptions import CommandError, RaftConfigError
+from ...exceptions import CommandError, ConflictError, RaftConfigError
+from ...live.cache import latest
 from ...rollouts import changes
 from ...rollouts.guard import GuardOutcome
 from ...rollouts.progress import status
 from ...schema import display, label_of
 from ...writing.answering.outcomes import WriteOutcome
+from ...writing.forecasting.consequences import ConsequenceKind
 from ...writing.planning.plan import ChangePlan
 from ...writing.sending.delivery import catch_up
 from ..base import PageAdmin
 from ..carried_input import posted_fields
 from ..change_preview import ChangePreview
 from ..changes import stored_values
+from ..fingerprints import REVIEWED
 from ..forms.rollouts import ActionForm, StartForm
 from ..forms.vocabulary import vocabulary
 from ..forms.why_and_when import Period
-from ..problems import INVALID, NOT_SAVED_YET, PageProblem, visible_errors
+from ..problems import ANOTHER_ROLLOUT, INVALID, NOT_SAVED_YET, PageProblem, visible_errors
 from ..saving import SavingView
 from .details import SettingDetails, load_details, named_setting
 from .rollout_section import rollout_section, timeline_steps
@@ -59,9 +63,8 @@ class RolloutPage(SavingView):
             self.form = StartForm(details.state, details.setting, request.POST or None)
         else:
             self.form = ActionForm(request.POST, auto_id="act_%s")
-        # Pausing and taking back need no reason. They also skip the index check in `_plan`, so they
-        # work even if a step was taken since the page was shown.
-        self.asks_for_reason = self.action not in (changes.PAUSE, changes.TAKE_BACK)
+        self.is_stop = self.action in (changes.PAUSE, changes.TAKE_BACK)
+        self.asks_for_reason = not self.is_stop
 
     def respond(self) -> HttpResponseBase:
         if self.is_confirmed and not self.details.can_edit:
@@ -75,14 +78,41 @@ class RolloutPage(SavingView):
     def submit(self) -> HttpResponseBase:
         form = self.form
         sent = {key: value for key, value in form.cleaned_data.items() if key != "comment"}
-        if self.action is None and not self._is_reviewed():  # a start is reviewed first
-            return self._review()
-        if self._overrules_guard and not self._is_reviewed():
-            return self._ask_before_finishing()
-        return self.save(self._latest_plan, [self.name], form.request_id(sent))
+        request_id = form.request_id(sent)
+        needs_review = self.action is None or self._overrules_guard or REVIEWED in self.request.POST
+        if needs_review and (response := self._respond_unless_reviewed(request_id)):
+            return response
+        return self.save(self._latest_plan, [self.name], request_id)
 
-    def _is_reviewed(self) -> bool:
-        return "reviewed" in self.request.POST and self.validate_reason([self.name])
+    def _respond_unless_reviewed(self, request_id: str) -> HttpResponseBase | None:
+        """Show the review page, unless it was confirmed and would still be the same."""
+        is_reviewed = REVIEWED in self.request.POST
+        if is_reviewed:
+            response = self.respond_to_retry(request_id) or self.catch_up([self.name], request_id)
+            if response:
+                return response
+        try:
+            preview = self._build_preview()
+        except (ValidationError, CommandError, ConflictError) as error:
+            return self.respond_to_retry(request_id) or self.handle_error(error)
+        show = partial(self._ask_before_finishing if self.action else self._review, preview)
+        if not is_reviewed:
+            return show(None)
+        if response := self.respond_if_changed(self._fingerprint(preview), request_id, show):
+            return response
+        return None if self.validate_reason([self.name]) else show(INVALID)
+
+    def _build_preview(self) -> ChangePreview:
+        plan = self._plan()
+        if plan.expected[self.name] != latest().index_of(self.name):  # saving would fail
+            raise ConflictError((self.name,))
+        period = Period(plan.apply_at, plan.expires_at)
+        return ChangePreview(plan, period, stored_values(), self.request.user)
+
+    def _fingerprint(self, preview: ChangePreview) -> str:
+        """Of the guard's note, only the verdict counts: its figures change all the time."""
+        current = self.details.rollout
+        return preview.fingerprint(current.verdict.outcome if current else None)
 
     @property
     def _overrules_guard(self) -> bool:
@@ -96,11 +126,16 @@ class RolloutPage(SavingView):
             return False
         return current.verdict.outcome not in (GuardOutcome.PASSES, GuardOutcome.UNWATCHED)
 
-    def _ask_before_finishing(self) -> HttpResponseBase:
+    def _ask_before_finishing(
+        self, preview: ChangePreview, problem: PageProblem | None
+    ) -> HttpResponseBase:
+        said_by_page = ConsequenceKind.ROLLOUT
         return self.render(
             "rollout_finish",
             _("Finish the roll-out of %s?") % label_of(self.name),
-            INVALID if self.form.errors else None,
+            problem,
+            fingerprint=self._fingerprint(preview),
+            consequences=[note for note in preview.consequences if note.kind is not said_by_page],
             review=self.review_requirements([self.name]),
             typed=self._reviewed_fields(),
             back_url=self.next_url([self.name]),
@@ -109,10 +144,9 @@ class RolloutPage(SavingView):
 
     def _reviewed_fields(self) -> list[tuple[str, str]]:
         """The hidden fields with which a review page sends the same form again, confirmed."""
-        left_out = {*self.form.carries(), "comment", "reviewed"}
+        left_out = {*self.form.carries(), "comment"}
         posted = posted_fields(self.request.POST)
-        typed = [(name, value) for name, value in posted if name not in left_out]
-        return [*typed, ("reviewed", "1")]
+        return [(name, value) for name, value in posted if name not in left_out]
 
     def report_saved(self, outcome: WriteOutcome) -> None:
         if self.action:
@@ -129,9 +163,11 @@ class RolloutPage(SavingView):
 
     def _plan(self) -> ChangePlan:
         sent = self.form.cleaned_data
+        if self.is_stop and sent["rollout_id"]:
+            # A stop works even if a step was taken since the page was shown.
+            return changes.plan_action(self.name, sent["action"], rollout_id=sent["rollout_id"])
         if self.action:
-            index = sent["index"] if self.asks_for_reason else None
-            return changes.plan_action(self.name, sent["action"], expected_index=index)
+            return changes.plan_action(self.name, sent["action"], expected_index=sent["index"])
         return changes.plan_rollout(
             self.name,
             sent["value"],
@@ -141,15 +177,12 @@ class RolloutPage(SavingView):
             expected_index=sent["index"],
         )
 
-    def _review(self) -> HttpResponseBase:
-        try:
-            preview = ChangePreview(self._plan(), Period(), stored_values(), self.request.user)
-        except (ValidationError, CommandError) as error:
-            return self.handle_error(error)
+    def _review(self, preview: ChangePreview, problem: PageProblem | None) -> HttpResponseBase:
         return self.render(
             "rollout_review",
             _("Review: roll-out of %s") % label_of(self.name),
-            INVALID if self.form.errors else None,
+            problem,
+            fingerprint=self._fingerprint(preview),
             value=display(self.details.setting, self.form.cleaned_data["value"]),
             timeline=timeline_steps(preview.plan.rollouts[self.name].steps, time.time()),
             consequences=preview.consequences,
@@ -158,6 +191,12 @@ class RolloutPage(SavingView):
         )
 
     def handle_error(self, error: RaftConfigError | ValidationError) -> HttpResponseBase:
+        if (
+            isinstance(error, ConflictError)
+            and self.is_stop
+            and self.form.cleaned_data["rollout_id"]
+        ):
+            return self.show(ANOTHER_ROLLOUT)
         if not isinstance(error, ValidationError):
             return super().handle_error(error)
         for _name, text in visible_errors(error, self.request.user):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import uuid
+from dataclasses import replace
 from typing import Any
 
 from django.core.exceptions import PermissionDenied
@@ -42,12 +43,17 @@ class SwitchPage(PlanReview):
         super().__init__(page, request, title, button, comment="", make_plan=self._switch)
 
     def _switch(self) -> ChangePlan:
-        if not self.off and not current_state(self.name).is_off:
-            return ChangePlan({})
         try:
-            return plan_switch(self.name, off=self.off)
+            return plan_switch(self.name, off=True) if self.off else self._resumption()
         except InvalidCommandError as error:
             raise PageError(bad_request(message_of(error))) from error
+
+    def _resumption(self) -> ChangePlan:
+        state = current_state(self.name)
+        if not state.is_off:
+            return ChangePlan({})
+        # Rules that arrive while this is being saved must not be switched on unseen.
+        return replace(plan_switch(self.name, off=False), expected={self.name: state.index})
 
     def render(
         self, template: str, title: str, problem: PageProblem | None, **context: Any

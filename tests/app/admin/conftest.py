@@ -79,6 +79,10 @@ class Browser:
         data = changed(read_form(response.content.decode()), **changes)
         return self.post(response.wsgi_request.get_full_path(), data, status, follow=status == 302)
 
+    def send_reviewed(self, url, **changes):
+        """Send the page, and confirm the review page that follows."""
+        return self.send_again(self.send(url, 200, **changes))
+
     def _checked(self, response, status):
         url = response.wsgi_request.get_full_path()
         assert response.status_code == status, f"{url}: {text_of(response)}"

@@ -37,12 +37,11 @@ def plans(monkeypatch):
         done = ()
 
         def asked(self, operation):
-            if self.error:
-                raise self.error
             return self.plan
 
         def performed(self, operation):
-            self.asked(operation)
+            if self.error:
+                raise self.error
             self.done = (*self.done, operation)
             return OperationPlan("The quorum stays: 3 are up.", index=7)
 
@@ -143,6 +142,18 @@ def test_plan_is_shown_first_and_confirming_does_it_in_the_name_of_who_asked(edi
     assert str(ACTIONS[slug].done) % {"node": "b"} in caption
     assert "3 are up" not in caption  # the picture below counts them again
     assert done.user == "admin"
+
+
+def test_plan_that_has_changed_is_shown_before_it_is_performed(editor, plans):
+    page = editor.get(f"{CLUSTER}remove/?node_id=b")
+    plans.plan = OperationPlan("If one more voter fails then, no change can be made.")
+
+    new_page = editor.send_again(page, 409)
+
+    assert "If one more voter fails" in text_of(new_page)
+    assert plans.done == ()
+    editor.send_again(new_page)
+    assert len(plans.done) == 1
 
 
 def test_form_that_comes_back_from_a_login_only_shows_the_plan_again(editor, plans):

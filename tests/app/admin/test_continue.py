@@ -2,7 +2,6 @@
 
 import json
 from datetime import timedelta
-from uuid import uuid4
 
 import pytest
 from django.contrib.auth.models import User
@@ -31,8 +30,8 @@ TYPED = {
     "storedvalue_switch_off": ("name=OPEN", {}),
     "storedvalue_resume": ("name=CARDS", {}),
     "storedvalue_request": ("", {"_answer": "approved"}),
-    "storedvalue_rollout": ("name=LOOSE", {"value": "7", "reviewed": "1"}),
-    "storedvalue_import": ("", {"text": FILE, "nonce": uuid4().hex, "expected": '{"LOOSE": 0}'}),
+    "storedvalue_rollout": ("name=LOOSE", {"value": "7"}),
+    "storedvalue_import": ("", {"text": FILE}),
     "scheduledchange_edit": ("", {"value-LIMIT": "7"}),
     "scheduledchange_cancel": ("", {}),
     "scheduledchange_end": ("", {}),
@@ -41,6 +40,8 @@ TYPED = {
     "node_snapshot": ("", {}),
 }
 """The query string and the input with which each of these pages would change something."""
+
+REVIEWED_FIRST = ("storedvalue_rollout", "storedvalue_import")
 
 
 @pytest.fixture
@@ -71,7 +72,10 @@ def filled_in(editor, name, arguments):
     url = f"{reverse(f'admin:raft_config_{name}', kwargs=given)}?{query}"
     page = editor.client.get(url).content.decode()
     form = read_form(page) if 'method="post"' in page else {}
-    return url, {**form, **typed, "comment": "Why", "_reviewed": "1"}
+    form |= {**typed, "comment": "Why"}
+    if name in REVIEWED_FIRST:
+        form = read_form(editor.post(url, form, 200).text)
+    return url, form
 
 
 def test_no_route_writes_for_a_form_without_a_token(editor, arguments):

@@ -37,7 +37,7 @@ def test_each_entry_is_on_exactly_one_page(editor, elsewhere, tomorrow, monkeypa
 def test_request_is_not_repeated_on_older_pages(editor, elsewhere, update_raft_config):
     update_raft_config(SETTINGS=SETTINGS | {"LIMIT": Setting(10, approval=True)})
     older = elsewhere(LOOSE=2)
-    editor.send(LIMIT, LIMIT="30", comment="Sale", _reviewed="1")
+    editor.send_reviewed(LIMIT, LIMIT="30", comment="Sale")
     (request,) = requests.open_requests()
     assert entries(editor, f"?before={request.number}") == [older]
 

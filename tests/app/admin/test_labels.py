@@ -32,7 +32,7 @@ def test_history_finds_renamed_secret_and_scheduled_changes_by_label(editor, upd
 
 def test_closed_request_names_its_settings(editor, update_raft_config):
     update_raft_config(SETTINGS={"LIMIT": Setting(10, label="Orders an hour", approval=True)})
-    editor.send(LIMIT, LIMIT="11", comment="More staff", _reviewed="1")
+    editor.send_reviewed(LIMIT, LIMIT="11", comment="More staff")
     (request,) = open_requests()
     page = editor.send(f"{LIST}requests/{request.number}/", _answer="withdrawn")
     assert "Closed lately Orders an hour" in text_of(page)

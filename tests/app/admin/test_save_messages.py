@@ -15,6 +15,7 @@ from raft_config.history.timeline_text import timeline_in_words
 from raft_config.schema import Setting
 from raft_config.writing.planning.plan import plan_switch
 
+from ...support.html_forms import read_form
 from .conftest import EDIT, LIMIT, LIST, SCHEDULES, SETTINGS, changed, markup_of
 from .test_switch import OFF, button_form
 
@@ -166,7 +167,7 @@ def test_request_for_approval_is_linked_and_not_logged_as_a_change(
     editor, update_raft_config, caplog
 ):
     update_raft_config(SETTINGS={"LIMIT": Setting(10, approval=True)})
-    form = changed(editor.form(LIMIT), LIMIT="30", comment="More staff", _reviewed="1")
+    form = read_form(editor.send(LIMIT, 200, LIMIT="30", comment="More staff").text)
     with caplog.at_level("INFO", "raft_config"):
         response = editor.post(LIMIT, form)
     (message,) = get_messages(response.wsgi_request)

@@ -69,8 +69,8 @@ def test_request_calls_only_the_present_value_now(editor, update_raft_config):
     with without_approval("Agreed"):
         config.set("LIMIT", 20, apply_at=FRIDAY - dt.timedelta(days=1))
         last = config.set("LIMIT", 25, apply_at=FRIDAY + dt.timedelta(days=1))
-    editor.send(LIMIT, LIMIT="30", comment="Now", _reviewed="1")
-    editor.send(LIMIT, LIMIT="40", comment="Later", _reviewed="1", apply_at="2100-03-26T00:00")
+    editor.send_reviewed(LIMIT, LIMIT="30", comment="Now")
+    editor.send_reviewed(LIMIT, LIMIT="40", comment="Later", apply_at="2100-03-26T00:00")
     editor.send(f"{SCHEDULES}{last}/cancel/", comment="Never")
     at_once, later, cancellation = (
         text_of(editor.get(f"{LIST}requests/{request.number}/"))

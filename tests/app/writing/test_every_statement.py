@@ -162,19 +162,14 @@ def revert(value):
 def import_file(value):
     file = {"PRICE": value}
     Path("file.json").write_text(json.dumps(file))
-    reviewed = {
-        "text": json.dumps(file),
-        "name": "file.json",
-        "nonce": f"{value:032x}",
-        "expected": json.dumps(exchange.plan_import(file).expected),
-    }
+    upload = {"text": json.dumps(file), "name": "file.json"}
     return Change(
         "PRICE",
         lambda: value == config.PRICE,
         lambda **options: exchange.plan_import(file).propose(**options),
         "import file.json",
         ("POST", "import/", file),
-        (f"{LIST}import/", reviewed),
+        (f"{LIST}import/", upload),
     )
 
 
@@ -254,6 +249,8 @@ class Admin:
         self.url, typed = change.admin
         self.button = {name: value for name, value in typed.items() if name.startswith("_")}
         self.form = browser.form(self.url) | typed | {"comment": COMMENT}
+        if "text" in typed:  # an import is reviewed first
+            self.form = read_form(browser.post(self.url, self.form, 200).text)
         self.client = browser.client
 
     def attempt(self):

@@ -309,8 +309,21 @@ def approve_in_the_admin(browser, number, status):
 
 
 def test_the_admin_approves_a_request_that_this_node_has_missed(cluster, ada):
-    approve_in_the_admin(ada, file_request(cluster), status=302)
+    page = approve_in_the_admin(ada, file_request(cluster), status=409)  # it has no fingerprint
+    assert config.PRICE != 30
+    ada.send_again(page, _answer="approved")
     assert config.PRICE == 30
+
+
+def test_review_is_compared_with_a_change_that_this_node_has_missed(cluster, ada):
+    review = ada.send(f"{LIST}edit/?name=PRICE", 200, **{"value-PRICE": "30", "_preview": "1"})
+    texts = {"PRICE": declared()["PRICE"].encode(99)}
+    cluster.add(Command("later", texts, apply_at=time.time() + 3600))
+
+    new_review = ada.send_again(review, 409)
+
+    assert "Another scheduled change sets PRICE to 99" in text_of(new_review)
+    assert config.PRICE != 30
 
 
 def test_the_admin_refuses_a_form_with_404_only_if_it_has_caught_up(cluster, ada):
