@@ -11,6 +11,7 @@ from django.http import QueryDict
 from django.utils.timezone import get_current_timezone
 from django.utils.translation import gettext_lazy as _
 
+from ..._time import MAX_TIMESTAMP
 from ...forms.bound_field import NeverRequiredBoundField
 from ...models import MAX_COMMENT_CHARACTERS
 from ...schema.fields import DateTimeField
@@ -58,10 +59,16 @@ def moment_field(label: Any, help_text: Any) -> forms.DateTimeField:
         required=False,
         label=label,
         help_text=help_text,
+        validators=[_validate_year],
         widget=forms.DateTimeInput(
             attrs={"type": "datetime-local", "step": "any"}, format=TIME_FORMAT
         ),
     )
+
+
+def _validate_year(moment: datetime) -> None:
+    if moment.timestamp() >= MAX_TIMESTAMP:
+        raise forms.ValidationError(_("Choose a time before the year 9999."))
 
 
 class Period(NamedTuple):

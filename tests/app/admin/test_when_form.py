@@ -108,3 +108,8 @@ def test_typed_times_are_kept_except_the_start_of_a_plan_that_has_started():
 def test_mistyped_time_stays_in_its_input_when_the_plan_has_moved():
     form = send(Period(START), when="temporarily", expires_at="soon")
     assert form.fields_for(MOVED_SALE, has_started=False)["expires_at"] == "soon"
+
+
+def test_year_9999_is_refused_at_its_field():
+    form = send(when="temporarily", expires_at="9999-12-31T00:00")
+    assert form.errors == {"expires_at": ["Choose a time before the year 9999."]}
