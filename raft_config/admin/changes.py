@@ -12,7 +12,7 @@ from typing import Any, Final, Literal
 from .. import permissions
 from ..approvals import requests
 from ..history import records
-from ..history.comparison import side_of
+from ..history.comparison import past_side_of
 from ..history.forecast import forecast
 from ..live.setting_state import state_in
 from ..node.node import get_node
@@ -154,7 +154,7 @@ def applied_rows(
     changeable = permissions.changeable(user)
     too_late = {plan.index for plan in plans if is_too_late_to_undo(plan)}
     # The old value of one row is the new value of the next, and a long list is slow to decode.
-    style = HtmlStyle(read_side=lru_cache(maxsize=3)(side_of))
+    style = HtmlStyle(read_side=lru_cache(maxsize=3)(past_side_of))
     for index, group in groupby(history, key=lambda change: change.index):
         changes = list(group)
         may_change = any(change.name in changeable for change in changes)

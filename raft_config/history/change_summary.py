@@ -64,11 +64,11 @@ class Style:
     marks_defaults: bool = True
     begins_sentence: bool = True
     read_side: Callable[[str, str | None, WriteValue], Side] = side_of
-    """A page with consecutive changes passes a function that decodes each version only once."""
+    """The history passes `past_side_of`, because today's default may not be the one it had."""
     quotes_words: ClassVar[bool] = True
     """Whether added and removed names need quotes, because `mark` does not set them apart."""
     compares_members: ClassVar[bool] = False
-    """Whether duplicates and a new order are described separately from added and removed items."""
+    """Whether even a short named list is described by its added and removed items."""
 
     def fill(self, template: str, **facts: str) -> str:
         return template % facts
@@ -337,7 +337,11 @@ class _Summarizer:
         if not new.rules:
             yield from self._describe_replacement(old.base, new.base)
             return
-        for change in self._changes(old.base, new.base):
+        if old.base.is_known:
+            changes = self._changes(old.base, new.base)
+        else:  # an arrow would suggest a change, but a first rule usually keeps the value
+            changes = [self._value(new.base)]
+        for change in changes:
             yield _Statement(_("for everybody else: %(change)s"), {"change": change})
 
     def _changes(self, old: DisplayValue, new: DisplayValue) -> list[str]:
@@ -348,12 +352,15 @@ class _Summarizer:
 
     def _describe_replacement(self, old: DisplayValue, new: DisplayValue) -> Iterator[_Statement]:
         """Describe a replaced value: both values in full if they are short, else the difference."""
+        are_known = old.is_known and new.is_known
         by_item: list[_Statement] = []
-        if self._is_named_list_for_editors or old.is_long or new.is_long:
+        setting = self.after.setting
+        is_itemized = self.style.compares_members and setting and setting.segment
+        if is_itemized or old.is_long or new.is_long:
             by_item = list(self._describe_items(old, new))
         if by_item:
             yield from by_item
-        elif parts := _long_difference(old.text, new.text, new.splitter):
+        elif are_known and (parts := _long_difference(old.text, new.text, new.splitter)):
             change = self._with_count(self.style.by_word(parts), new)
             yield _Statement("%(change)s", {"change": change})
         else:
@@ -368,32 +375,15 @@ class _Summarizer:
         if new.is_default:
             yield from self._back_to_default()
 
-    @property
-    def _is_named_list_for_editors(self) -> bool:
-        setting = self.after.setting
-        return self.style.compares_members and setting is not None and setting.segment
-
     def _describe_items(self, old: DisplayValue, new: DisplayValue) -> Iterator[_Statement]:
-        """Describe the items added to or removed from a list.
-
-        Yield nothing if the values are not lists, or if the style has no words for their order.
-        """
+        """Describe the items added to or removed from a list; nothing for other values."""
         setting = self.after.setting
         if setting is None or old.items is None or new.items is None:
             return
         change = ListChange(old.items, new.items)
-        if self.style.compares_members:
-            if change.is_only_reordered:
-                yield from self._describe_order(setting, old, new)
-            yield from self._describe_members(setting, change)
-            return
-        for template, kind, items in _added_and_removed(change.inserted, change.deleted):
-            # Further items would be truncated anyway.
-            written = self._write_items(setting, items[: self.style.width])
-            what = self.style.value(written, kind)
-            if len(written) > self.style.width:
-                what += count_remark(items)
-            yield _Statement(template, {"what": what})
+        if change.is_only_reordered:
+            yield from self._describe_order(setting, old, new)
+        yield from self._describe_members(setting, change)
 
     def _describe_order(
         self, setting: Setting[Any], old: DisplayValue, new: DisplayValue

@@ -37,6 +37,8 @@ class DisplayValue:
     is_default: bool = False
     items: Sequence[Any] | None = None
     """The items, if the value is a list that is not masked."""
+    is_known: bool = True
+    """False for the default at some time in the past."""
 
     @cached_property
     def text(self) -> str:
@@ -80,6 +82,13 @@ def side_of(name: str, text: str | None, write: WriteValue) -> Side:
         return Side(DisplayValue(lambda: _("default"), ""), {})
     default = decoded_side(write, setting, setting.default).base
     return Side(replace(default, is_default=True), {})
+
+
+def past_side_of(name: str, text: str | None, write: WriteValue) -> Side:
+    """Like `side_of`, for the history, which does not record what the default was then."""
+    if text is None:
+        return Side(DisplayValue(lambda: _("default"), "", is_known=False), {})
+    return side_of(name, text, write)
 
 
 def decoded_side(write: WriteValue, setting: Setting[Any], decoded: Any) -> Side:

@@ -54,7 +54,7 @@ class Change(Record):
 
     @property
     def old_value(self) -> Any:
-        """The value before the change, as `history.decode` returns it. A secret is masked."""
+        """The value before the change; today's default unless `was_set`. A secret is masked."""
         return decode(self.name, self.old)
 
     @property

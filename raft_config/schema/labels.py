@@ -43,6 +43,10 @@ class Labels:
         key, _label = matches[0]
         return key
 
+    def search(self, text: str) -> list[Any]:
+        """The keys whose label contains the string, ignoring case."""
+        return [key for key, label in self._pairs if text.casefold() in label.casefold()]
+
     def label_of(self, key: object) -> str | None:
         """Return the key's label, or the key if the label is ambiguous. None for an unknown key."""
         label = self._labels_by_key.get(str(key))

@@ -20,8 +20,8 @@ from .strict_json import is_flat
 class ListChange:
     """The difference between two lists.
 
-    `inserted` and `deleted` count each occurrence of an item. `added` and `removed` count only
-    members: an item that was listed twice, and is now listed once, has not been removed.
+    `added` and `removed` count members: an item that was listed twice, and is now listed once, has
+    not been removed.
     """
 
     def __init__(self, old: Sequence[Any], new: Sequence[Any]) -> None:
@@ -40,16 +40,6 @@ class ListChange:
     @property
     def is_empty(self) -> bool:
         return not (self._old_middle or self._new_middle)
-
-    @property
-    def inserted(self) -> list[Any]:
-        places = _last_occurrences(self._new_keys, self.inserted_places)
-        return [self.new[place] for place in places]
-
-    @property
-    def deleted(self) -> list[Any]:
-        places = _last_occurrences(self._old_keys, self._deleted_places)
-        return [self.old[place] for place in places]
 
     @property
     def added(self) -> list[Any]:
@@ -133,17 +123,6 @@ class ListChange:
     @cached_property
     def _still_listed(self) -> set[Hashable]:
         return _among(self._deleted, self._new_keys)
-
-
-def _last_occurrences(keys: Sequence[Hashable], places: Sequence[int]) -> list[int]:
-    """The places of the same items, where of equal ones the later counts as the extra one."""
-    wanted = Counter(keys[place] for place in places)
-    found = []
-    for place in reversed(range(len(keys))):
-        if wanted.get(keys[place]):
-            wanted[keys[place]] -= 1
-            found.append(place)
-    return found[::-1]
 
 
 def _among(keys: Iterable[Hashable], others: Sequence[Hashable]) -> set[Hashable]:

@@ -6,12 +6,13 @@ import json
 import sys
 from collections.abc import Iterable
 from contextlib import suppress
+from dataclasses import replace
 from typing import Any
 
 from django.utils.translation import gettext as _
 
 from ...history.change_summary import Style, summarize
-from ...history.comparison import decoded_side, lost_rules
+from ...history.comparison import decoded_side, lost_rules, past_side_of
 from ...live.setting_state import state_in
 from ...live.value_set import Loaded
 from ...schema import MASK, Conditional, SchemaError, Setting, setting_of
@@ -71,9 +72,11 @@ def text_data(name: str, text: str) -> Any:
     return value
 
 
-def difference_lines(differences: Iterable[Difference]) -> list[str]:
+def difference_lines(differences: Iterable[Difference], *, is_past: bool = False) -> list[str]:
     """Describe each difference as the history does, with full values as `set` accepts them."""
     style = Style(value_line, width=sys.maxsize, max_clauses=sys.maxsize, arrow="->")
+    if is_past:
+        style = replace(style, read_side=past_side_of)
     return [
         one_line(f"{name}: {summarize(name, old, new, style)}") for name, old, new in differences
     ]

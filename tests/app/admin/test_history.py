@@ -14,7 +14,7 @@ from django.core.exceptions import ValidationError
 from django.http import QueryDict
 from django.utils import timezone
 
-from raft_config import config
+from raft_config import Conditional, config
 from raft_config.admin.history import page as pages
 from raft_config.admin.history.filters import HistoryForm
 from raft_config.exceptions import ConflictError, NotLeaderError, OutcomeUnknownError
@@ -72,9 +72,26 @@ def test_entry_tells_who_when_from_where_why_and_what(editor):
     assert "bob today" in expected
     assert "API · Compare" in expected
     assert "A &lt;b&gt;sale&lt;/b&gt;" in expected
-    assert "LIMIT 10 (default) → to 20" in expected
-    assert "OPEN on (default) → to off" in expected
+    assert "LIMIT default → to 20" in expected
+    assert "OPEN default → to off" in expected
     assert "<time datetime=" in markup_of(page)
+
+
+def test_later_default_is_not_shown_as_the_old_value(editor, update_raft_config):
+    config.LIMIT = Conditional(10, {"staff": 20})
+    update_raft_config(SETTINGS={"LIMIT": Setting(4711)})
+    text = editor.text(HISTORY)
+    assert "for everybody else: 10" in text
+    assert "4711" not in text
+
+
+def test_search_finds_a_choice_by_its_label(editor, update_raft_config):
+    size = Setting(3, choices=[(1, "Small"), (10, "Large"), (3, "Usual")])
+    ways = Setting([], choices=[("a+b", "Small parcel"), ("c", "Letter")])
+    update_raft_config(SETTINGS={"SIZE": size, "WAYS": ways, "LIMIT": Setting(10)})
+    config.update({"SIZE": 10, "WAYS": ["c"], "LIMIT": 1})
+    found = [config.set("SIZE", 1), config.set("WAYS", ["a+b", "c"])]
+    assert entries(editor, "?q=small") == found[::-1]
 
 
 def test_newest_comes_first_and_older_ones_page_by_index(editor, elsewhere, monkeypatch):
@@ -222,7 +239,7 @@ def test_planning_and_cancelling_are_in_the_history(editor, staff):
 
 def test_temporary_change_and_its_cancelled_end_are_shown_as_such(editor):
     index = proposals.propose({"LIMIT": 30}, expires_at=timezone.now() + timedelta(hours=1)).index
-    assert "LIMIT 10 (default) → to 30 until to" in editor.text(HISTORY)
+    assert "LIMIT default → to 30 until to" in editor.text(HISTORY)
     cancel_schedule(index)
     assert "Kept for good: LIMIT 30" in editor.text(HISTORY)
 

@@ -11,10 +11,12 @@ from django.utils import timezone
 
 from raft_config import config, history
 from raft_config.exceptions import ConflictError
+from raft_config.history import records
 from raft_config.schema import Setting
 from raft_config.writing.building.command_builder import Author
 from raft_config.writing.planning.plan import ChangePlan
 
+from ...support.single_node import shorten_history
 from .conftest import SETTINGS, run
 
 
@@ -31,8 +33,8 @@ def test_history_shows_who_when_from_where_what_and_why_newest_first():
     second = run("reset", "MAX_ITEMS", "--user", "bob", "--json").json["index"]
     newest, oldest = run("history").lines
     assert newest.startswith(f"{second}  20")
-    assert newest.endswith("  bob (cli)  MAX_ITEMS: 30 -> 20 (default)")
-    assert oldest.endswith("  eve (cli)  MAX_ITEMS: 20 (default) -> 30  # Sale")
+    assert newest.endswith("  bob (cli)  MAX_ITEMS: 30 -> default")
+    assert oldest.endswith("  eve (cli)  MAX_ITEMS: default -> 30  # Sale")
     found = run("history", "--json").json
     assert [change["index"] for change in found] == [second, first]
     assert {key: found[1][key] for key in ("name", "new", "user", "origin", "node", "comment")} == {
@@ -56,6 +58,26 @@ def test_history_of_a_misspelt_name_is_refused_and_that_of_a_former_setting_show
     assert "Did you mean 'MAX_ITEMS'?" in run("history", "MAX_ITEM").error
     update_raft_config(SETTINGS={"NOTE": SETTINGS["NOTE"]})
     assert len(run("history", "MAX_ITEMS").lines) == 1
+
+
+def test_period_is_printed_whole_and_a_list_that_is_cut_says_so(capsys, monkeypatch):
+    monkeypatch.setattr(records, "DEFAULT_LIMIT", 2)
+    indexes = [config.set("MAX_ITEMS", value) for value in (1, 2, 3)]
+    assert len(run("history", "--since", "2020-01-01").lines) == 3
+    assert len(history.changes(until=timezone.now() + timedelta(days=1))) == 3
+    assert capsys.readouterr().err == ""
+    for words in ([], ["--since", "2020-01-01", "--limit", "2"]):
+        assert len(run("history", "--json", *words).json) == 2
+        assert f"To see them, add --before {indexes[1]}," in capsys.readouterr().err
+
+
+def test_period_that_begins_before_the_oldest_change_says_so(capsys, monkeypatch):
+    shorten_history(monkeypatch, 2)
+    indexes = [config.set("MAX_ITEMS", value) for value in range(8)]
+    run("history", "--since", "2020-01-01")
+    assert "may be missing" in capsys.readouterr().err
+    run("history", "--after", indexes[-2])
+    assert capsys.readouterr().err == ""
 
 
 def test_history_may_be_limited():

@@ -67,11 +67,8 @@ def test_diff_between_indexes_and_from_one_until_now():
     first = run("set", "MAX_ITEMS=30", "--json").json["index"]
     second = run("set", "MAX_ITEMS=40", "NOTE=new", "--json").json["index"]
     run("reset", "MAX_ITEMS")
-    assert run("diff", first, second).lines == ["MAX_ITEMS: 30 -> 40", 'NOTE: "" (default) -> new']
-    assert run("diff", first).lines == [
-        "MAX_ITEMS: 30 -> 20 (default)",
-        'NOTE: "" (default) -> new',
-    ]
+    assert run("diff", first, second).lines == ["MAX_ITEMS: 30 -> 40", "NOTE: default -> new"]
+    assert run("diff", first).lines == ["MAX_ITEMS: 30 -> default", "NOTE: default -> new"]
     assert run("diff", second, second).code == 0
 
 

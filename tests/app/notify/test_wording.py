@@ -32,14 +32,7 @@ LIMITS = {f"plan_{number}": {"seats": number} for number in range(30)}
     ("old", "new", "said"),
     [
         (DOMAINS, [*DOMAINS[1:], "a.org"], "Added a.org; removed spam-0.example.com"),
-        (
-            DOMAINS,
-            [*DOMAINS[:-2], *DOMAINS[:-3:-1]],
-            (
-                '… "spam-17.example.com", [+ "spam-19.example.com", ]'
-                '"spam-18.example.com"[- , "spam-19.example.com"] (20 in all)'
-            ),
-        ),
+        (DOMAINS, [*DOMAINS[:-2], *DOMAINS[:-3:-1]], "Changed only the order"),
         (
             f"{TERMS}It takes 3 days.",
             f"{TERMS}It takes 5 working days.",
@@ -68,7 +61,7 @@ def test_long_values_are_shown_by_what_differs(set_raft_config, old, new, said):
         (IDS, IDS[:100], [400]),
         (IDS[:200], IDS[200:], [300, 200]),
         (IDS, IDS, [500]),
-        (IDS, sorted(IDS, reverse=True), [500, 500]),
+        (IDS, sorted(IDS, reverse=True), []),
         (None, IDS, [500]),
         ([], Conditional([], {"staff": IDS}), [500]),
         (Conditional([], {"user is a": IDS}), Conditional([], {"user is one of a, b": IDS}), [500]),

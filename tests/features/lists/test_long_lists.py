@@ -143,6 +143,7 @@ def test_long_ordinary_list_gives_the_positions_of_new_and_moved_items(editor):
 def test_menu_is_shown_whole_with_a_sentence_on_its_order(deploy, editor):
     menu = [f"Department number {number}" for number in range(8)]
     deploy(MENU=Setting(menu))
+    config.MENU = menu
     response = review(editor, [menu[7], *menu[:7]], "MENU")
     assert "Only the order changes." in text_of(response)
     assert text_of(response).count("Department") == 16
@@ -173,6 +174,7 @@ def test_history_calls_no_member_of_a_scheduled_list_added(editor):
 
 
 def test_history_counts_the_names_that_do_not_fit(editor):
+    config.BETA = []
     config.BETA = NAMES
     config.BETA = NAMES[::-1]
     text = html.unescape(editor.text(HISTORY))
@@ -267,15 +269,12 @@ def test_history_tells_scheduled_and_requested_lists_from_the_list_of_that_time(
     assert f"40 items (with first@example.org and without {NAMES[0]})" in history
 
 
-@pytest.mark.parametrize("is_trimmed", [False, True])
-def test_history_compares_with_the_default_only_if_it_is_complete(
-    deploy, editor, monkeypatch, is_trimmed
-):
+def test_history_does_not_compare_a_scheduled_list_with_the_default_of_today(deploy, editor):
     menus(deploy, default=NAMES)
     config.set("MENU", SWAPPED, apply_at=in_days(1))
-    if is_trimmed:
-        monkeypatch.setattr("raft_config.history.records.oldest_index", lambda: 1)
-    assert (f"40 items (with {NEW}" in editor.text(HISTORY)) is not is_trimmed
+    text = editor.text(HISTORY)
+    assert "MENU → to 40 items" in text
+    assert f"(with {NEW}" not in text
 
 
 def test_default_is_told_from_a_list_of_its_size(deploy, editor):
@@ -302,7 +301,7 @@ def test_programs_get_the_items_as_before():
     assert any(f'sets BETA to "{NAMES[0]}", "{NAMES[1]}"' in text for text in texts)
     assert not any("items" in text for text in texts)
     old, new = (declared()["BETA"].encode(items) for items in ([*NAMES, NAMES[0]], NAMES))
-    assert summarize("BETA", old, new) == f"Removed {NAMES[0]}"
+    assert summarize("BETA", old, new) == f"Removed a duplicate of {NAMES[0]}"
 
 
 # -- a conflict, and an undo
