@@ -27,6 +27,7 @@ from ..schema.strict_json import parse_json, plain_value
 from ..schema.text import (
     amount_and_unit,
     parse_decimal,
+    parse_lines,
     seconds_in,
     write,
 )
@@ -105,7 +106,9 @@ class JSONTextField(WrappedField):
         lines = self._lines(value)
         if lines is None and value:
             self.takes_lines = False  # JSON without its opening bracket must be an error, not lines
-        self.show(_indented(value) if lines is None else lines)
+        self.show(self._as_json(value) if lines is None else lines)
+        if setting.shape:
+            inner.time_zone = get_current_timezone()  # type: ignore[attr-defined]
         self.widget.attrs |= {"spellcheck": "false", "dir": "auto"}
         if lines is None:
             classes = f"{self.widget.attrs.get('class', '')} raft-json".strip()
@@ -119,6 +122,10 @@ class JSONTextField(WrappedField):
     def show(self, text: str) -> None:
         self.initial = text
         self.widget.attrs["rows"] = min(text.count("\n") + 2, MAX_ROWS)
+
+    def _as_json(self, value: Any) -> str:
+        shape = self.setting.shape
+        return _indented(shape.without_tags(value) if shape else value)
 
     def _lines(self, value: Any) -> str | None:
         """The value with one item per line; None if it would not survive that format."""
@@ -143,6 +150,9 @@ class JSONTextField(WrappedField):
         return "" if self.setting.nullable and not items else json.dumps(items, cls=Encoder)
 
     def has_changed(self, initial: Any, data: Any) -> bool:
+        # A stored value may have parts that would be refused as input.
+        if self.setting.shape and parse_lines(data or "") == self._as_json(initial):
+            return False
         try:  # compare as JSON, because True == 1 in Python, and key order matters
             return not self.disabled and _json(self.to_python(data)) != _json(initial)
         except ValidationError:

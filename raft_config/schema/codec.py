@@ -90,6 +90,8 @@ class DeclaredType(Generic[T]):
         """The key in KINDS. Raises SchemaError if the type is unknown or missing."""
         if self._item_type is not None:
             return "choices" if self._declares_choices else "list"
+        if self._value_type is not None and not self._declares_choices:
+            return "dict"
         if isinstance(self.type, str):
             return schema.registry.kind_named(self.type, has_choices=self._declares_choices)
         if schema.form_fields.is_factory(self.type):
@@ -114,6 +116,8 @@ class DeclaredType(Generic[T]):
             kind = schema.form_fields.kind_with_field(self.type, self.kind_name)
         if self.checks_items:
             kind = self.items.checking(kind)
+        if self.shape:
+            return self.shape.checking(kind)
         if self.enum:
             return schema.enums.with_members(kind, self.enum)
         is_container = self.kind_name in {"list", "dict", "json"} and not self.checks_items
@@ -162,9 +166,32 @@ class DeclaredType(Generic[T]):
     def _item_type(self) -> object:
         return schema.registry.item_type_of(self.type)
 
+    @cached_property
+    def shape(self) -> schema.shapes.Shape | None:
+        """The types within a dict or a list of dicts; None for any JSON. Raises SchemaError.
+
+        Other settings can be read without importing `schema.shapes`.
+        """
+        if self._value_type is not None:
+            return schema.shapes.declared_shape(self._value_type)
+        is_plain = schema.registry.without_none(self.type) in (None, dict, list, "dict", "list")
+        if not is_plain or self.kind_name not in ("dict", "list"):
+            return None
+        if not schema.kinds.has_typed_items(self.default):
+            return None
+        default: Any = self.default
+        is_flat_list = self.kind_name == "list" and not isinstance(default[0], dict | list | tuple)
+        return None if is_flat_list else schema.shapes.inferred_shape(self.default)
+
+    @cached_property
+    def _value_type(self) -> object:
+        return schema.registry.value_type_of(self.type)
+
     @property
     def type_name(self) -> str:
         """The type's name as shown to programmers: the name of the kind or of the Enum."""
+        if self.shape and (values := self.shape.declared_values):
+            return f"dict[str, {values.enum.__name__ if values.enum else values.kind}]"
         if self.enum is None:
             return f"list[{self.items.kind}]" if self.checks_items else self.kind_name
         return f"list[{self.enum.__name__}]" if self.kind.stored == "json" else self.enum.__name__
@@ -390,6 +417,7 @@ class Cleaner(Codec[T]):
         if isinstance(value, UnreadableValue):
             return json.dumps(self.to_json(value), ensure_ascii=False)
         if self.kind.stored == "json":
+            value = self.shape.without_tags(value) if self.shape else value
             return json.dumps(plain_value(value), ensure_ascii=False, cls=schema.kinds.Encoder)
         if isinstance(value, schema.files.StoredFile):
             return value.data_url
@@ -417,6 +445,8 @@ class Cleaner(Codec[T]):
         is_duration = self.kind.stored == "timedelta" and not isinstance(raw, str)
         self.require_room(raw)
         with self._masking_errors(raw):
+            if self.shape and isinstance(raw, dict | list):
+                return self.clean(raw)
             if self.kind_name == "list" and isinstance(raw, list):
                 if self.checks_items:
                     return self.clean(raw)
@@ -478,6 +508,8 @@ class Cleaner(Codec[T]):
             return schema.list_input.parse_items(self, text)
         if self.checks_items:
             field: forms.Field = schema.lists.ListField(self.items, nullable=self.nullable)
+        elif self.shape:
+            field = schema.shapes.ShapedField(self.shape, nullable=self.nullable)
         else:
             field = schema.fields.JSONField()
         try:
@@ -543,6 +575,8 @@ class Cleaner(Codec[T]):
         kind = schema.KINDS["list" if self.kind_name == "choices" else self.kind_name]
         if self.checks_items:
             kind = self.items.checking(kind)
+        if self.shape:
+            kind = self.shape.checking(kind)
         field = kind.field(nullable=self.nullable, required=False)
         return self._clean_with_field(schema.fields.setting_field(field), value)
 

@@ -319,7 +319,7 @@ class JSONField(forms.JSONField):
         return parsed
 
     def with_clean_items(self, value: Any) -> Any:
-        """Prepare a Python value for the validators. Only `ListField` changes anything."""
+        """Prepare a Python value for the validators. A subclass may convert its items."""
         return value
 
     def bound_data(self, data: Any, initial: Any) -> Any:

@@ -76,6 +76,8 @@ def _display_json(setting: Setting, value: object) -> str:
         return empty_word()
     if isinstance(value, list | tuple) and value and can_write_items(setting, value):
         return _display_items(setting, value)
+    if setting.shape:
+        return setting.write(value)
     try:
         return _json(plain_value(own(value)))
     except TypeError:  # a project's kind, whose values only its `dump` turns into JSON

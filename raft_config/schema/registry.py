@@ -76,6 +76,17 @@ def item_type_of(declared_type: object) -> object:
     return get_args(declared_type)[0] if len(get_args(declared_type)) == 1 else declared_type
 
 
+def value_type_of(declared_type: object) -> object:
+    """Like `item_type_of`, for `dict[str, int]` and "dict[str, email]"."""
+    if isinstance(declared_type, str):
+        match = re.fullmatch(r"dict\[str, ?(\w+)\]", declared_type.lower())
+        return match[1] if match else None
+    declared_type = without_none(declared_type)
+    arguments = get_args(declared_type)
+    is_dict = get_origin(declared_type) is dict and arguments[:-1] == (str,)
+    return arguments[-1] if is_dict else None
+
+
 def is_registered(python_type: type) -> bool:
     return python_type in _types
 

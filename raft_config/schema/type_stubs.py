@@ -48,6 +48,8 @@ def _type_of_values(setting: Setting) -> str:
         return f"list[{name}]" if setting.kind.stored == "json" else name
     if setting.checks_items:
         return f"list[{_type_name(type_of_kind(str(setting.items.kind)))}]"
+    if setting.shape and (values := setting.shape.declared_values):
+        return f"dict[str, {_type_name(values.enum or type_of_kind(str(values.kind)))}]"
     if setting.kind_name == "choices":
         known = setting.default if are_lazy(setting.choices) else choice_keys(setting.choices)
         key_types = {type(key) for key in known or ()}

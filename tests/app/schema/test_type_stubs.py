@@ -26,6 +26,7 @@ def local_enum():
         (Setting([HTTPStatus.OK]), "list[http.HTTPStatus]"),
         (Setting(local_enum()), "Any"),
         (Setting([], type=list[dt.date]), "list[datetime.date]"),
+        (Setting({}, type=dict[str, dt.date]), "dict[str, datetime.date]"),
         (Setting([], choices=[(1, "One")]), "list[int]"),
         (Setting([], choices=[(1, "One"), ("a", "A")]), "list[Any]"),
         (Setting(None, type="choices", choices=list), "list[Any] | None"),
