@@ -23,6 +23,7 @@ from ..exceptions import InvalidImportError
 from ..schema import Conditional, SchemaError, Setting, present_names, resolve
 from ..schema.list_input import from_variable, takes_items
 from ..schema.lists import in_quotes_if_needed, is_json
+from ..schema.stored_values import marked_as_stored
 from ..schema.strict_json import require_json, require_known_form, salt_in, too_deep
 from ..schema.text import is_typed_seconds
 
@@ -116,7 +117,7 @@ def _read_stored_form(setting: Setting, entry: Any) -> Any:
     # is not an encoded value.
     text = json.dumps(entry)
     try:
-        return setting.clean(setting.decode_given(text))
+        return setting.clean(marked_as_stored(setting.decode_given(text)))
     except SchemaError:
         if not (isinstance(entry, dict) and entry.get("type") == setting.kind.stored):
             raise

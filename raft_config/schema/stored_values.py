@@ -92,6 +92,20 @@ def plain_if_known(condition: str) -> str:
     return str(condition)
 
 
+def marked_as_stored(value: Any) -> Any:
+    """Mark the rules of a value from the history or an export, so that no later check refuses them.
+
+    A condition that is not in its stored spelling was edited by hand, and stays unmarked.
+    """
+    if not isinstance(value, Conditional):
+        return value
+    cases = []
+    for text, condition, rule_value in value.rules:
+        is_as_stored = type(text) is str and text == str(condition)
+        cases.append((StoredCondition(text) if is_as_stored else text, rule_value))
+    return replace(value, when=cases)
+
+
 def has_unknown_fields(condition: str) -> bool:
     return isinstance(condition, StoredCondition) and bool(condition.unknown_fields)
 

@@ -11,6 +11,7 @@ from ...exceptions import InvalidCommandError, SchemaError, noop
 from ...live.setting_state import SettingState
 from ...schema import KINDS, declared
 from ...schema.encryption import token_of
+from ...schema.stored_values import marked_as_stored
 from ...schema.strict_json import UnreadableValue, parse_typed, unknown_form
 from ...state_machine import has_conditions
 
@@ -54,4 +55,4 @@ def value_to_set_again(old: SettingState, current: SettingState) -> Any:
             raise value.problem if isinstance(value, UnreadableValue) else unknown_form()
     if old.rollout is None and old.has_unreadable_rollout:
         raise unknown_form()
-    return old.whole if old.whole.unknown_fields else old.given
+    return marked_as_stored(old.whole if old.whole.unknown_fields else old.given)
