@@ -208,11 +208,8 @@ class RandomEditor:
         return before - {name}
 
     def compare(self, before):
-        first = self.shown()[0]
-        comparison = self.chance.choice(COMPARISONS)
-        self.comparison.select_option(comparison)
-        keeps_all = self.is_long() or comparison in ("is not", "is one of")
-        return before if keeps_all else {first}
+        self.comparison.select_option(self.chance.choice(COMPARISONS))
+        return before
 
 
 @pytest.mark.parametrize("seed", range(12))

@@ -109,6 +109,25 @@ def test_list_outlasts_a_search_and_a_look_at_other_attributes_and_comparisons(
     assert "Nothing was changed." in ada.text()
 
 
+@pytest.mark.parametrize(
+    ("label", "choices"),
+    [
+        ("Comparison", ["ends with", "is"]),
+        ("Comparison", ["at least", "at most", "has a value", "is"]),
+        ("Attribute", ["staff", "language", "company"]),
+    ],
+)
+def test_short_list_outlasts_a_look_at_other_attributes_and_comparisons(
+    open_rule, update_raft_config, label, choices
+):
+    update_raft_config(CONTEXT=lambda _request: {"company": None})
+    ada = open_rule(["ada", "bob", "cy"], attribute="company")
+    for choice in choices:
+        ada.page.get_by_label(label).select_option(choice)
+    ada.press("Save")
+    assert stored_values() == ["ada", "bob", "cy"]
+
+
 def test_list_of_choices_is_changed_by_their_labels(open_rule):
     ada = open_rule(["de", "fr", "es", "it", "nl", "pl"], attribute="language")
     ada.page.get_by_text("German, French, Spanish, … (6 in all)").click()
