@@ -29,7 +29,7 @@ from ...state_machine import Value
 from ...writing.forecasting.differences import text_to_show
 from ...writing.planning.plan import ChangePlan
 from .merging import with_both_additions, with_both_edits
-from .why_and_when import WhenForm
+from .why_and_when import Period, WhenForm
 
 VALUE: Final = "value-"
 RESET: Final = "reset-"
@@ -272,6 +272,14 @@ class EditorForm(WhenForm):
         """Return a cleaned copy of the form, bound to `data`."""
         form = type(self)(self.settings, self.stored, data)
         form.full_clean()
+        return form
+
+    def reloaded(self, stored: Mapping[str, Value], period: Period) -> EditorForm:
+        """A new form for these values and times. The typed times and comment are filled in."""
+        form = type(self)(self.settings, stored)
+        form.preset(period)
+        for name in ("comment", "when", *Period._fields):
+            form.initial[name] = self.posted.get(name, "")
         return form
 
     def only_touched(self) -> EditorForm:

@@ -38,6 +38,8 @@ from .editor import Editor, EditorScope
 
 SEEN_SCHEDULE_ID: Final = "plan"
 """The hidden field with the id of the scheduled change that the user saw; 0 if it is gone."""
+SEEN_REASON: Final = "plan_reason"
+"""The hidden field with the reason that the comment was filled in with."""
 
 
 class ValuesForm(EditorForm):
@@ -69,6 +71,7 @@ class ScheduledChangeEditor(Editor):
         self.seen_id = request.POST.get(SEEN_SCHEDULE_ID, str(opened_id))
         self.has_started = row is not None and is_end(row)
         self.reason = typed_reason(row.note) if row else ""
+        self.seen_reason = request.POST.get(SEEN_REASON, self.reason)
         self.scheduled_values = _scheduled_values(row) if row else self.stored
         all_offer_rules = all(offers_rules(name, setting) for name, setting in settings.items())
         has_rules = len(settings) == 1 and all_offer_rules
@@ -92,7 +95,11 @@ class ScheduledChangeEditor(Editor):
         present = form.present()
         shown = {name: replace(seen, index=present[name].index) for name, seen in form.seen.items()}
         period = Period(*planned_times(row))
-        self.form = form.with_data(self._data_for(shown, period))
+        data = self._data_for(shown, period)
+        if data.get("comment") == self.seen_reason:
+            data["comment"] = self.reason
+        data[SEEN_REASON] = self.reason
+        self.form = form.with_data(data)
         if touched and self.form.is_valid():
             return self._conflict(touched)
         self.form.ask_for_choices()
@@ -103,12 +110,9 @@ class ScheduledChangeEditor(Editor):
 
     def _show_scheduled_values(self, period: Period) -> None:
         """Reload the currently scheduled values, but keep the typed times and comment."""
-        sent = self.form.posted
-        self.form = type(self.form)(self.editable, self.scheduled_values)
-        self.form.preset(period)
-        for name in ("comment", "when", *Period._fields):
-            self.form.initial[name] = sent.get(name, "")
+        self.form = self.form.reloaded(self.scheduled_values, period)
         self.seen_id = self.current_id
+        self.seen_reason = self.reason
 
     def _show_as_new_change(self) -> HttpResponseBase:
         """Redisplay the form as a new change, which is compared with the current values."""
@@ -146,6 +150,8 @@ class ScheduledChangeEditor(Editor):
         for name in list(self.target.settings)[:MAX_NAMED]:
             sentence = timeline_in_words(history.timeline(name), WORDING, start)
             sentences.append(sentence)
+        if self.reason and self.reason != self.request.POST.get(SEEN_REASON, self.reason):
+            sentences.append(_("Its reason is now “%s”.") % self.reason)
         return " ".join(sentences)
 
     def _describe_conflict(self, names: Collection[str]) -> str:
@@ -179,13 +185,14 @@ class ScheduledChangeEditor(Editor):
         if self.has_started:
             self.form.remove_start()
         builder = vocabulary(self.request) if isinstance(self.form, ConditionsForm) else {}
+        seen = {SEEN_SCHEDULE_ID: self.seen_id, SEEN_REASON: self.seen_reason}
         return self.render(
             "plan_editor",
             self.target.title,
             problem,
             rows=self.rows(),
             has_started=self.has_started,
-            typed=[(SEEN_SCHEDULE_ID, self.form.posted.get(SEEN_SCHEDULE_ID, self.seen_id))],
+            typed=[(name, self.form.posted.get(name, value)) for name, value in seen.items()],
             **builder,
         )
 

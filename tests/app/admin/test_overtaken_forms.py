@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from raft_config import Conditional, config
+from raft_config import Conditional, config, history
 from raft_config.proposals import edit_schedule
 
 from ...support.html_forms import read_form
@@ -42,6 +42,22 @@ def test_temporary_value_keeps_its_end_if_a_colleague_has_set_a_permanent_one(ed
     conflict = editor.send_again(page, 409, LIMIT="35")
 
     assert read_form(conflict.text)["expires_at"] == typed(9)
+
+
+@pytest.mark.parametrize("button", ["_save", "_preview"])
+def test_new_end_alone_is_offered_for_the_value_of_a_colleague(editor, button):
+    schedule_id = plan(41, None, 9)
+    page = editor.get(LIMIT)
+    edit_schedule(schedule_id, {"LIMIT": 45})
+
+    again = editor.send_again(page, 409, expires_at=typed(12), comment="Longer", **{button: "1"})
+
+    assert "LIMIT is 45 until" in text_of(again)
+    assert "Yours" not in text_of(again)
+    assert served() == [(None, 45), (9, 10)]
+    editor.send_again(again)
+    assert served() == [(None, 45), (12, 10)]
+    assert history.scheduled()[0].note.comment == "Longer"
 
 
 def test_conflict_shows_that_your_value_keeps_the_rules_of_a_colleague(editor):

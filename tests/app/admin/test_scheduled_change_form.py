@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import pytest
+
 from raft_config import Setting, config, history
 from raft_config.history.timeline_text import MAX_SPANS
 from raft_config.proposals import edit_schedule
 
 from ...support.html_forms import read_form
 from .conftest import SCHEDULES, text_of
-from .test_plans import at, served
+from .test_plans import at, served, typed
 
 
 def test_reason_is_prefilled_and_can_be_corrected_on_its_own(editor):
@@ -20,6 +22,26 @@ def test_reason_is_prefilled_and_can_be_corrected_on_its_own(editor):
 
     assert [row.note.comment for row in history.scheduled()] == ["Summer sale"]
     assert served() == [(None, 10), (1, 20)]
+
+
+@pytest.mark.parametrize(
+    ("edit", "reason"),
+    [
+        ({"LIMIT": "35"}, "Summer sale"),
+        ({"apply_at": typed(2)}, "Summer sale"),
+        ({"LIMIT": "35", "comment": "Clearance"}, "Clearance"),
+    ],
+)
+def test_second_editor_keeps_the_new_reason_unless_they_typed_their_own(editor, edit, reason):
+    schedule_id = config.set("LIMIT", 20, apply_at=at(1), comment="Sale")
+    page = editor.get(f"{SCHEDULES}{schedule_id}/edit/")
+    edit_schedule(schedule_id, {"LIMIT": 25}, comment="Summer sale")
+
+    again = editor.send_again(page, 409, **edit)
+    editor.send_again(again, choice__LIMIT="mine")
+
+    assert "Its reason is now “Summer sale”." in text_of(again)
+    assert [row.note.comment for row in history.scheduled()] == [reason]
 
 
 def test_scheduled_reset_shows_the_default_and_can_be_given_rules(editor):
