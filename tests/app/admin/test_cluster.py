@@ -119,7 +119,8 @@ def test_only_node_is_neither_called_undriven_nor_offered_to_be_replaced(editor,
 
 def test_only_an_operator_may_act(staff, plans):
     reader = staff("view_node", "change_storedvalue")
-    operator = staff("view_node", "operate_cluster", name="op")
+    operator = staff("operate_cluster", name="op")
+    operator.get(CLUSTER)
     for slug in SLUGS:
         address = f"{CLUSTER}{slug}/?node_id=b&address=http://b/raft"
         reader.get(address, 403)

@@ -186,7 +186,9 @@ def test_long_entry_is_shortened_and_leads_to_all_of_it(editor, elsewhere, monke
     assert "and 2 more" in text_of(page)
     rest = f"?from={index - 1}&amp;to={index}"
     assert rest in markup_of(page)
-    assert "SITE_NAME default Bakery" in editor.text(f"{DIFF}{rest.replace('amp;', '')}")
+    assert "SITE_NAME default (today: Shop) Bakery" in editor.text(
+        f"{DIFF}{rest.replace('amp;', '')}"
+    )
 
 
 # -- the difference
@@ -211,9 +213,9 @@ def test_settings_are_compared_with_how_they_were_at_a_time(editor, elsewhere, s
     page = editor.get(f"{DIFF}?then=2026-01-02T17:00")
     assert "2026-01-02 17:00 Now LIMIT 20 30" in text_of(page)
     assert f'href="{restore(first)}"' in markup_of(page)
-    assert "LIMIT default 30" in editor.text(f"{DIFF}?then=2026-01-02T16:59")
+    assert "LIMIT default (today: 10) 30" in editor.text(f"{DIFF}?then=2026-01-02T16:59")
     between = editor.text(f"{DIFF}?then=2026-01-02T16:59&later=2026-01-02T17:00")
-    assert "LIMIT default 20" in between
+    assert "LIMIT default (today: 10) 20" in between
 
 
 def test_difference_between_no_points_is_a_clear_400(editor):

@@ -139,3 +139,9 @@ def test_file_that_the_review_could_not_send_again_is_refused_at_once(editor, se
     settings.DATA_UPLOAD_MAX_MEMORY_SIZE = 100_000
     page = upload(editor, {"NOTE": "x" * 100_000}, status=413)
     assert "The file is too large for this page." in text_of(page)
+
+
+def test_switch_off_that_needs_approval_is_shown_as_a_request(editor, update_raft_config):
+    update_raft_config(SETTINGS={"LIMIT": Setting(10, approval=True)})
+    page = upload(editor, {"format": 1, "settings": {"LIMIT": {"switched_off": True}}})
+    assert "Request approval" in markup_of(page)

@@ -371,3 +371,9 @@ def test_dates_and_times_have_one_format_and_no_day_is_a_bare_weekday(
         page = editor.get(LIST)
     printed = re.findall(r"\d{4}-\d\d-\d\d(?: \d\d:\d\d)?|\d\d:\d\d", text_of(page))
     assert printed == ["2020-09-30", "2030-12-24", "19:30", "2024-01-12 18:00", "2024-01-05 18:00"]
+
+
+def test_heading_of_a_group_links_to_its_editor(editor, update_raft_config):
+    update_raft_config(SETTINGS={"A": Setting(1, group="R&D"), "B": Setting(2)})
+    (url,) = re.findall(r'href="([^"]*edit/\?group=[^"]*)"', editor.get(LIST).content.decode())
+    assert "value-A" in editor.form(url)
