@@ -56,8 +56,10 @@ class TimedWork:
         self._has_served = has_request
         with suppress(ConfigurationError):  # the checks report it
             config = get_config()
-            worker = refresher_of(config).worker
+            refresher = refresher_of(config)
+            worker = refresher.worker
             if has_request:
+                refresher.note_first_request()
                 warn_without_threads()
                 worker.restart()  # gevent may have patched this process since
             if config.is_single_and_web_driven:

@@ -105,11 +105,13 @@ class SettingsForm(forms.Form):
         self._unsaved = set(self._dropped)
         """Those, and the ones that were entered this time, until the form is saved."""
         _log_ignored_options(type(self))
-        stored = latest().stored
+        loaded = latest()
         self.setting_inputs: dict[str, SettingInput] = {}
         for name in settings_in(type(self)):
+            if not self.is_bound:  # a form that was sent must keep its input, and says what failed
+                loaded.check_state(name)
             # The schedule is left out, so that showing the form needs no query.
-            base = BaseValue(setting_state_of(name, stored))
+            base = BaseValue(setting_state_of(name, loaded.stored))
             self.setting_inputs[name] = SettingInput(self, self.Meta, base, page or {})
         self._add_fields()
         self.order_fields(self.setting_inputs)

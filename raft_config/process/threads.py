@@ -1,13 +1,13 @@
-"""Starts the app's threads, and waits for them, on any server."""
+"""Starts the app's threads, marks their work as its own, and waits for them, on any server."""
 
 from __future__ import annotations
 
 import sys
 import threading
 import time
-from collections.abc import Callable
-from contextlib import suppress
-from contextvars import Context, copy_context
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from contextvars import Context, ContextVar, copy_context
 from typing import Final, Generic, TypeVar
 
 from .forks import fork_gate, is_about_to_fork
@@ -17,6 +17,23 @@ SLICE_SECONDS: Final = 0.05
 
 Result = TypeVar("Result")
 
+is_own_work: Final = ContextVar("raft_config_is_own_work", default=False)
+
+
+@contextmanager
+def own_work(*, is_own: bool = True) -> Iterator[None]:
+    """Mark a block or a function that starts, drives or repairs the node, or remove that mark.
+
+    Such work runs code of the project, such as routers and signal receivers. While the stored
+    values are unknown, their reads get the default, or a new node could never receive its values.
+    See `live.missing_values`.
+    """
+    token = is_own_work.set(is_own)
+    try:
+        yield
+    finally:
+        is_own_work.reset(token)
+
 
 def start_thread(name: str, target: Callable[..., object], *arguments: object) -> threading.Thread:
     """Start a daemon thread outside the caller's request. Raises RuntimeError on failure.
@@ -25,6 +42,7 @@ def start_thread(name: str, target: Callable[..., object], *arguments: object) -
     All its work would then belong to that request's trace, so it is started in an empty context.
     """
 
+    @own_work()
     def run() -> None:
         try:
             guard_this_thread()
@@ -45,7 +63,7 @@ def spawn(name: str, target: Callable[..., object], *arguments: object) -> None:
     plain greenlet is used.
     """
     if _has_gevent():
-        sys.modules["gevent"].spawn(target, *arguments)
+        sys.modules["gevent"].spawn(own_work()(target), *arguments)
     else:
         start_thread(name, target, *arguments)
 
