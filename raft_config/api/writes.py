@@ -274,8 +274,6 @@ def clean_values(
 
     def clean(name: str, sent: Any) -> Any:
         setting = declared()[name]
-        if setting.is_secret and sent == MASK:  # the client sent back the mask that it read
-            raise ValidationError(_("This is the mask, not a value."))
         if not setting.is_secret and sent == setting.to_json(latest().values[name]):
             return setting.from_json(sent)
         if setting.kind.stored == "timedelta" and is_sent_back(current_state(name), sent):

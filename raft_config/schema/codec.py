@@ -429,6 +429,7 @@ class Cleaner(Codec[T]):
         stored = "int" if is_integer and "int" in self.kind.reads else self.kind.stored
         self.require_room(raw)
         with self._masking_errors(raw):
+            self._refuse_mask(raw)
             try:
                 require_json(raw)
                 value = self.load(stored, raw)
@@ -484,6 +485,8 @@ class Cleaner(Codec[T]):
     def parse(self, text: str, *, offline: bool = False) -> T:
         """Parse and clean user input, such as a command line argument. Raises ValidationError."""
         with self._masking_errors(text):
+            if not offline:
+                self._refuse_mask(text)  # before it becomes the only item of a list
             if self.kind.stored == "json":
                 return self._clean(self.parse_json_input(text), offline=offline)[0]
             # None is written as an empty string, but people may type the word.
@@ -544,6 +547,7 @@ class Cleaner(Codec[T]):
         if offline:
             cleaned = self._clean_without_database(value)
         else:
+            self._refuse_mask(value)
             if self.kind.stored == "timedelta":
                 schema.text.require_clear_seconds(value)
             cleaned = self._clean_with_field(self._constant_field or self._field(), value)
@@ -579,6 +583,15 @@ class Cleaner(Codec[T]):
             kind = self.shape.checking(kind)
         field = kind.field(nullable=self.nullable, required=False)
         return self._clean_with_field(schema.fields.setting_field(field), value)
+
+    def _refuse_mask(self, value: object) -> None:
+        """A script that reads a masked value and writes it back would destroy that value."""
+        if isinstance(value, str) and value.strip() == MASK and self.is_secret:
+            message = _(
+                "This is only the mask that is shown in place of a secret. Give the real value, "
+                "or undo the change that replaced it."
+            )
+            raise ValidationError(message, code="mask")
 
     def _refuse_conditions_if_secret(self, value: object) -> None:
         if self.secret and isinstance(value, schema.Conditional) and value.cases:

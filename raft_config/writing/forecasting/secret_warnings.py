@@ -12,7 +12,7 @@ from django.utils.translation import gettext as _
 
 from ...history.timeline_text import Wording
 from ...live.setting_state import state_in
-from ...schema import MASK, Conditional, for_everybody
+from ...schema import Conditional, for_everybody
 from .consequences import Consequence, ConsequenceKind
 from .differences import Difference
 
@@ -49,11 +49,6 @@ def _text_warning(secret: Any) -> str:
     for value in values:
         if not isinstance(value, str):
             continue
-        if value == MASK:  # such as the `old_value` of a change in the history
-            return _(
-                "The secret given for %s is only the mask that is shown in its place. "
-                "To get an earlier secret back, undo the change that replaced it."
-            )
         if value.isspace():
             return _("The secret given for %s has only spaces or line breaks. Enter it again.")
         if _has_outer_space(value):
