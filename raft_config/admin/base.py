@@ -34,11 +34,13 @@ from ..cluster.report.status import is_single_site
 from ..exceptions import RaftConfigError
 from ..forms.media import media_html
 from ..health import log_quietly
+from ..live.shown_accounts import shown_accounts
 from ..live.tracebacks import hides_secrets
 from ..live.visible_accounts import limited_to
 from ..models import Change, Node, ScheduledChange, StoredValue
 from ..schema import declared
 from ..schema.masking import revealing_unknown
+from ..storage.write_faults import is_outage
 from ..writing.admitting import gate
 from ..writing.sending.delivery import Write, catch_up_to_plan, recording_writes
 from . import database_failures, problems
@@ -48,7 +50,6 @@ from .csrf import Continuation, csrf_refusal, lacks_only_token, renew_token
 from .index import CLUSTER_PAGE_NAME, ReadOnlyAdmin, Request
 from .large_forms import limits_for_script, read_form
 from .problems import PageError, PageProblem, with_lost_files_advice
-from .shown_accounts import shown_accounts
 from .unanswered_saves import UNANSWERED, cluster_problem, has_unanswered_save, show_notices
 from .user_search import searchable_user_admin
 
@@ -168,7 +169,7 @@ class PageAdmin:
 
         This must not query any of the app's tables.
         """
-        if not database_failures.is_outage(error):
+        if not is_outage(error):
             raise error
         logger.error("The database failed in the admin, at %.300r: %s", request.path, error)
         context: dict[str, Any]

@@ -17,8 +17,6 @@ from django.utils.translation import gettext_lazy as _
 from .. import permissions
 from ..forms.shown import load_shown
 from ..schema import display, label_of
-from ..storage.vendors import WriteFault
-from ..storage.write_faults import classify_fault, is_fault_of_database
 from .forms.conditions import HAS_RULES, ConditionsForm
 from .forms.settings import EditorForm
 from .forms.why_and_when import Period
@@ -50,11 +48,6 @@ NOT_SHOWN: Final = PageProblem(
     _("Reload this page in a moment."),
     HTTPStatus.SERVICE_UNAVAILABLE,
 )
-
-
-def is_outage(error: DatabaseFailure) -> bool:
-    """Whether retrying later may help. A bug or a missing migration keeps its traceback."""
-    return is_fault_of_database(error) and classify_fault(error) is not WriteFault.NO_TABLES
 
 
 def posted_buttons(request: HttpRequest) -> dict[str, str]:

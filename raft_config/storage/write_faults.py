@@ -54,6 +54,11 @@ def fault_in(alias: str, error: DatabaseFailure) -> WriteFault:
     return fault
 
 
+def is_outage(error: DatabaseFailure) -> bool:
+    """Whether retrying later may help. A bug or a missing migration keeps its traceback."""
+    return is_fault_of_database(error) and classify_fault(error) is not WriteFault.NO_TABLES
+
+
 def is_fault_of_database(error: BaseException) -> bool:
     """Whether a database is down, locked, full or read-only: not a bug, so it needs no traceback.
 

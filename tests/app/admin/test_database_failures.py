@@ -8,8 +8,8 @@ from django.db import DatabaseError, OperationalError, ProgrammingError, connect
 from django.template.response import TemplateResponse
 
 from raft_config import Conditional, Setting, config, history
-from raft_config.admin.database_failures import is_outage
 from raft_config.admin.unanswered_saves import UNANSWERED
+from raft_config.storage.write_faults import is_outage
 
 from ...support.html_forms import read_form
 from .conftest import EDIT, LIMIT, LIST, LOOK, changed, moment, text_of

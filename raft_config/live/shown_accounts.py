@@ -3,24 +3,53 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Iterator
-from contextlib import contextmanager
-from dataclasses import replace
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import AbstractContextManager, contextmanager, nullcontext
+from copy import copy
+from dataclasses import dataclass, replace
 from functools import partial
-from typing import Any
+from typing import Any, Final
 
 from django.apps import apps
 from django.contrib import admin
 from django.contrib.auth import get_user_model
 from django.core.exceptions import PermissionDenied
 from django.db import Error as DatabaseFailure
+from django.db.models import QuerySet
 from django.http import Http404, HttpRequest
 
 from ..compat import has_same_rows
-from ..live.visible_accounts import NO_ACCOUNTS, Accounts, all_accounts
-from .database_failures import is_outage
+from ..conf.site import reachable_admin_sites
+from ..models import StoredValue
+from ..storage.write_faults import is_outage
+from .attributes import user_model
+from .visitors import served_visitor
 
 logger = logging.getLogger("raft_config")
+
+
+@dataclass(frozen=True, slots=True)
+class Accounts:
+    """The accounts that one reader may look up."""
+
+    lists: Sequence[QuerySet[Any]]
+    """Those whose names the reader may see. It is empty if they may not view users."""
+    is_complete: bool = False
+    """Whether the lists have every account, so that a name which they lack does not exist."""
+    may_open: Callable[[Any], bool] = lambda _user: True
+    """Whether the reader may see more than the name of this user, such as the groups."""
+    tolerating_failure: Callable[[], AbstractContextManager[None]] = nullcontext
+    """Query each of `lists` within this. If a project's query fails, the block ends early."""
+
+
+NO_ACCOUNTS: Final = Accounts(lists=())
+
+
+def all_accounts() -> Accounts:
+    model = user_model()
+    if model is None:
+        return NO_ACCOUNTS
+    return Accounts([model._default_manager.all()], is_complete=True)  # noqa: SLF001 - Django's API
 
 
 def shown_accounts(site: admin.AdminSite, request: HttpRequest) -> Accounts:
@@ -51,6 +80,15 @@ def shown_accounts(site: admin.AdminSite, request: HttpRequest) -> Accounts:
     return Accounts(
         [*lists.values(), own_account], may_open=may_open, tolerating_failure=tolerating
     )
+
+
+def shown_in_admin(reader: Any) -> Accounts:
+    """Outside the admin: the accounts that the project's admin site would show to this user."""
+    visitor = served_visitor()
+    request = copy(visitor.request) if visitor and visitor.request else HttpRequest()
+    request.user = reader
+    sites = reachable_admin_sites(preferring=StoredValue)
+    return shown_accounts(sites[0] if sites else admin.site, request)
 
 
 def shows_page_of(user: Any, user_admin: Any, request: HttpRequest) -> bool:
