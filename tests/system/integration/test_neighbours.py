@@ -244,6 +244,13 @@ MIDDLEWARE = [
     "django.contrib.auth.middleware.AuthenticationMiddleware",
     "django_otp.middleware.OTPMiddleware",
 ]
+REST_FRAMEWORK = {
+    "DEFAULT_AUTHENTICATION_CLASSES": [
+        "rest_framework.authentication.SessionAuthentication",
+        "rest_framework.authentication.BasicAuthentication",
+        "rest_framework.authentication.TokenAuthentication",
+    ],
+}
 """
 
 OTP_URLS = """
@@ -289,12 +296,23 @@ for name, client in clients.items():
 """
 
 
-def test_api_needs_the_second_factor_only_with_the_advice_of_its_page(project):
+def test_api_needs_the_second_factor_that_the_admin_or_the_advice_of_its_page_demands(project):
     if not find_spec("django_otp"):
         pytest.skip("django-otp is not installed")
     project.configure(OTP_SETTINGS)
     project.write("mysite/urls.py", OTP_URLS)
     project.run("django", "migrate", "--skip-checks")
+    protected = [
+        "password: public",
+        "session: public",
+        "verified: write watch ofrep public",
+        "token: write watch ofrep public",
+    ]
+    assert shell(project, TRY_EACH_LOGIN).splitlines() == protected
+
+    # Only the login page asks for it.
+    only_at_login = "\nOTPAdminSite.has_permission = lambda site, request: request.user.is_staff"
+    project.write("mysite/urls.py", OTP_URLS + only_at_login)
     assert shell(project, TRY_EACH_LOGIN).splitlines()[:2] == [
         "password: write watch ofrep public",
         "session: write watch ofrep public",
@@ -305,9 +323,42 @@ def test_api_needs_the_second_factor_only_with_the_advice_of_its_page(project):
     )
     project.write("mysite/authentication.py", module)
     project.configure(OTP_SETTINGS + options)
-    assert shell(project, TRY_EACH_LOGIN).splitlines() == [
-        "password: public",
-        "session: public",
-        "verified: write watch ofrep public",
-        "token: write watch ofrep public",
-    ]
+    assert shell(project, TRY_EACH_LOGIN).splitlines() == protected
+
+
+# -- a mail provider's API
+
+MAILJET_SETTINGS = """
+import django
+ANYMAIL = {"MAILJET_API_KEY": "key", "MAILJET_SECRET_KEY": "secret"}
+if django.VERSION >= (6, 1):
+    MAILERS = {"default": {"BACKEND": "mysite.mail.Backend"}}
+else:
+    EMAIL_BACKEND = "mysite.mail.Backend"
+RAFT_CONFIG["NOTIFY"] = [{"MAIL": ["team@example.com"], "NAME": "team"}]
+"""
+
+MAILJET_WITHOUT_NETWORK = """
+from anymail.backends.mailjet import EmailBackend
+from anymail.message import AnymailRecipientStatus
+
+class Backend(EmailBackend):
+    def post_to_esp(self, payload, message):
+        print("posted:", payload.serialize_data())
+
+    def parse_recipient_status(self, response, payload, message):
+        return {"team@example.com": AnymailRecipientStatus("1", "sent")}
+"""
+
+
+def test_mail_for_mailjet_has_none_of_the_headers_that_it_refuses(project):
+    if not find_spec("anymail"):
+        pytest.skip("django-anymail is not installed")
+    project.configure(MAILJET_SETTINGS)
+    project.write("mysite/mail.py", MAILJET_WITHOUT_NETWORK)
+    project.run("django", "migrate")
+    output = project.run("django", "raft_config", "set", "MAX_ITEMS=30")
+    output += project.run("django", "raft_config", "notify", "--send")
+    (posted,) = [line for line in output.splitlines() if line.startswith("posted:")]
+    assert "MAX_ITEMS" in posted
+    assert "Headers" not in posted
