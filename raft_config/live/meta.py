@@ -20,4 +20,4 @@ class Meta:
     idle cluster; 0 on the leader, None without one."""
     values_age_seconds: float = 0.0
     """Time since this process last confirmed its values with the node's database. It is about a
-    second at most, unless that fails; infinite if the process has only the defaults."""
+    second at most, unless that fails; infinite if the process has no values."""

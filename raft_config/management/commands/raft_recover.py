@@ -134,7 +134,7 @@ WARNING = noop(
 )
 KEEP_VISITORS_AWAY = noop(
     "Keep visitors away from this node until `health/values` returns 200: a process that starts "
-    "before the settings have arrived serves the defaults."
+    "before the settings have arrived cannot read them."
 )
 
 

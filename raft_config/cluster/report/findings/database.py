@@ -135,7 +135,7 @@ VALUES_NOT_LOADED: Final = error(
     "values-not-loaded",
     noop(
         "The site reaches its database, but the app's own connection does not, so settings have "
-        "their defaults or old values. %(problem)s"
+        "old values, or cannot be read. %(problem)s"
     ),
     noop(
         "Put everything that is needed to log in into the entry in DATABASES, and allow one more "

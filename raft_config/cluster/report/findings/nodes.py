@@ -137,7 +137,7 @@ KEY_MISSING: Final = error(
         "and cancel its scheduled changes."
     ),
 )
-"""The node serves the setting's default instead, and is not ready. Its log and the admin name the
+"""Reading that secret raises an error, and the node is not ready. Its log and the admin name the
 setting. Do not remove an old key before `raft_config reencrypt`.
 """
 SAME_RELEASE: Final = ok("same-release", noop("Node %(node)s runs the same release, %(theirs)s."))

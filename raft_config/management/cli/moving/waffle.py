@@ -145,9 +145,7 @@ def _declaration_of_use(use: FlagUse) -> str:
 
 
 def _snippet(declarations: Sequence[str]) -> list[str]:
-    advice = _(
-        "A process that cannot load the stored values uses these defaults. Check that each is safe."
-    )
+    advice = _("A reset, or a new database, gives these defaults. Check that each is safe.")
     lines = [f"        {line}" for line in (f"# {advice}", *declarations)]
     return declarations_to_paste({"SETTINGS": "\n".join(["{", *lines, "    }"])})
 
