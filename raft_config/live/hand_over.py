@@ -10,7 +10,8 @@ Nothing in that thread may wait for the blocked loop. So a lookup
 - moves to a new thread if the request's thread is busy with another call;
 - gets a new event loop if it calls `async_to_sync`.
 
-A lookup for an event stream does not open the request's connection either; see `streams`.
+A lookup for an event stream, or within any stream, does not open the request's connection either;
+see `streams`.
 """
 
 from __future__ import annotations
@@ -77,6 +78,9 @@ class Lookups:
     def call(self, function: Callable[..., Result], *arguments: Any) -> Result:
         """Call the function where it may query. Raises its errors, or TimeoutError."""
         if not _needs_thread():
+            if self._streams is not None and self._streams.is_streaming:
+                with _sparing_connections(self._streams):
+                    return function(*arguments)
             return self._call_here(function, *arguments)
         try:
             return self._hand_over(partial(function, *arguments))

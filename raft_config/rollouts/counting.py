@@ -9,7 +9,7 @@ from __future__ import annotations
 import hashlib
 import time
 from collections import deque
-from collections.abc import AsyncIterator, Callable, Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from http import HTTPStatus
 from operator import sub
@@ -17,7 +17,7 @@ from typing import Any, Final, NamedTuple, cast
 
 from django.core.signals import got_request_exception
 from django.dispatch import receiver
-from django.http import HttpRequest, HttpResponseBase, StreamingHttpResponse
+from django.http import HttpRequest, HttpResponseBase
 
 from .._hooks import hook
 from ..live.setting_state import state_in
@@ -110,13 +110,11 @@ class Counted(Conditional):
     def case_for(self, visitor: VisitorFacts, salt: str) -> tuple[str, Any]:
         decided_by, value = super().case_for(visitor, salt)
         served = cast("Visitor", visitor).served()
-        if not served or served.is_answered:
+        if not served or (served.is_answered and not served.streaming_status):
             return decided_by, value
         draw = self.visitor_draw(visitor, decided_by)
         if draw:
-            if not isinstance(served.visit, Visit):
-                served.visit = Visit()
-            served.visit.note(_with_sender(draw, cast("Visitor", visitor), served))
+            _note_draw(_with_sender(draw, cast("Visitor", visitor), served), served)
         return decided_by, value
 
     def visitor_draw(self, visitor: VisitorFacts, decided_by: str) -> Draw | None:
@@ -132,6 +130,21 @@ class Counted(Conditional):
         if visitor_id and chance < 1:
             return Draw(self.step, visitor_id, is_new=bool(decided_by), chance=chance)
         return None
+
+
+def _note_draw(draw: Draw, served: RequestVisitor) -> None:
+    visit = served.visit if isinstance(served.visit, Visit) else None
+    status = served.streaming_status
+    if not served.is_answered:
+        if visit is None:
+            visit = served.visit = Visit()
+        visit.note(draw)
+    elif status and (visit is None or visit.has_room_for(draw)):
+        # The earlier visit has ended, and may be stored already. This one ends at once, because
+        # a stream may rightly stay silent for hours.
+        visit = served.visit = Visit(earlier=visit)
+        visit.note(draw)
+        visit.end(status)
 
 
 def _with_sender(draw: Draw, visitor: Visitor, served: RequestVisitor) -> Draw:
@@ -170,9 +183,14 @@ def report_failure() -> None:
 
 
 class Visit:
-    """A request that has read a watched setting. Its duration is measured from that read."""
+    """A request that has read a watched setting. Its duration is measured from that read.
 
-    def __init__(self) -> None:
+    Each further draw of its stream is a visit of its own, which knows the `earlier` one.
+    """
+
+    def __init__(self, earlier: Visit | None = None) -> None:
+        self._earlier = earlier
+        self._earlier_draws: tuple[Draw, ...] = earlier.all_draws if earlier else ()
         self.begun_at = time.monotonic()
         self.draws: tuple[Draw, ...] = ()
         self.stored: dict[Draw, str] = {}
@@ -181,9 +199,19 @@ class Visit:
         running.add(self)
         _store_counts()
 
+    @property
+    def all_draws(self) -> tuple[Draw, ...]:
+        """Those of the whole request."""
+        return self._earlier_draws + self.draws
+
+    def has_room_for(self, draw: Draw) -> bool:
+        """Whether the draw is new, and the request has not reached MAX_VISITORS."""
+        draws = self.all_draws
+        draws_in_step = sum(other.step == draw.step for other in draws)
+        return draw not in draws and draws_in_step < MAX_VISITORS
+
     def note(self, draw: Draw) -> None:
-        draws_in_step = sum(other.step == draw.step for other in self.draws)
-        if draw not in self.draws and draws_in_step < MAX_VISITORS:
+        if self.has_room_for(draw):
             self.draws += (draw,)
 
     def counted_draws(self) -> Iterator[Draw]:
@@ -202,26 +230,24 @@ class Visit:
 
     def cancel(self, request: HttpRequest) -> None:
         """Count a request whose client has left: not as failed, but with the time it waited."""
-        self._end(request, HTTPStatus.OK)
+        self.end(HTTPStatus.OK)
+        vars(request)[_VISIT] = self
 
-    def _end(self, request: HttpRequest, status: int) -> None:
+    def end(self, status: int) -> None:
         if self._counts is None:
             self._count(Counts.of(status, time.monotonic() - self.begun_at))
-        vars(request)[_VISIT] = self
 
     def answer(self, request: HttpRequest, response: HttpResponseBase) -> None:
         """Count the response. Outer middleware or a streamed body may still make it a failure."""
-        self._end(request, response.status_code)
-        # A file response is not wrapped, so that the server can send the file without reading it.
-        is_file = getattr(response, "file_to_stream", None) is not None
-        if isinstance(response, StreamingHttpResponse) and not is_file:
-            watch: Any = self._watch_async if response.is_async else self._watch
-            response.streaming_content = watch(response.streaming_content)
+        self.end(response.status_code)
+        vars(request)[_VISIT] = self
 
     def fail(self) -> None:
         """Count the request as failed, even if it was already counted as answered."""
         if self._counts != FAILURE:
             self._count(FAILURE)
+        if self._earlier:
+            self._earlier.fail()
 
     def _count(self, counts: Counts) -> None:
         before = self._counts or Counts(requests=0)
@@ -229,21 +255,6 @@ class Visit:
         running.discard(self)
         difference = Counts(*map(sub, counts, before))
         ended.append((self, difference, time.monotonic()))
-
-    def _watch(self, parts: Iterator[bytes]) -> Iterator[bytes]:
-        try:
-            yield from parts
-        except (Exception, SystemExit):  # not GeneratorExit: a visitor may leave a stream
-            self.fail()
-            raise
-
-    async def _watch_async(self, parts: AsyncIterator[bytes]) -> AsyncIterator[bytes]:
-        try:
-            async for part in parts:
-                yield part
-        except Exception:
-            self.fail()
-            raise
 
 
 _VISIT: Final = "_raft_config_visit"

@@ -285,6 +285,64 @@ def test_visitor_without_the_attribute_of_the_share_is_not_counted():
     assert counted(Supervisor()) == (0, 0)
 
 
+def download(rows, request=None):
+    """The response of a view that reads the setting only in its stream."""
+    middleware = settings_for_visitor(lambda _request: StreamingHttpResponse(rows))
+    return middleware(request or request_of(0))
+
+
+def test_download_that_crashes_with_the_new_value_is_taken_back(supervisor):
+    def rows():
+        yield b"first"
+        if config.CART:
+            raise LookupError
+
+    for visitor in range(60):
+        with suppress(LookupError):
+            download(rows(), request_of(visitor)).getvalue()
+    supervisor.poll()
+    assert set(visit("CART", range(20))) == {False}
+
+
+def test_stream_counts_once_however_often_it_reads_and_however_long_it_is_silent(supervisor, clock):
+    def events():
+        for plan in ("free", "pro"):
+            request.user = SimpleNamespace(plan=plan)  # so that the rules are evaluated again
+            value = config.CART
+            clock.now += 60
+            supervisor.poll()
+            yield value
+
+    request = request_of(0)
+    download(events(), request).getvalue()
+    assert counted(supervisor, after=60) == (1, 0)
+
+
+def test_async_stream_may_report_its_failure(supervisor):
+    async def rows():
+        yield config.CART
+        report_failure()
+
+    async def read():
+        return [part async for part in download(rows())]
+
+    asyncio.run(read())
+    assert counted(supervisor) == (1, 1)
+
+
+def test_failure_of_a_stream_counts_for_each_draw_of_its_request(supervisor):
+    def rows():
+        yield config.CART
+        supervisor.poll()  # the view's draw is stored by now
+        for number in range(20):
+            yield config.context(user=f"customer{number}").CART
+        raise LookupError
+
+    with pytest.raises(LookupError):
+        answer(lambda: StreamingHttpResponse(rows())).getvalue()
+    assert counted(supervisor) == (counting.MAX_VISITORS, counting.MAX_VISITORS)
+
+
 def test_long_download_that_breaks_late_has_failed(supervisor, clock):
     def parts():
         clock.now += 60
