@@ -191,7 +191,15 @@ class SettingField(forms.Field):
         if isinstance(self, forms.MultipleChoiceField):  # its value need not be a list
             initial = self.prepare_value(initial)
         with _in_time_zone(self):
-            return super().has_changed(initial, data) or self._is_reordered(initial, data)
+            if super().has_changed(initial, data):
+                return True
+            return self._is_reordered(initial, data) or self._has_other_digits(initial, data)
+
+    def _has_other_digits(self, initial: Any, data: Any) -> bool:
+        """Whether a Decimal has other digits: 5.5 equals 5.50, but is printed differently."""
+        if self.disabled or not isinstance(initial, Decimal):
+            return False
+        return str(self.to_python(data)) != str(initial)
 
     def _is_reordered(self, initial: Any, data: Any) -> bool:
         """Whether a dict's keys were reordered, which Django's fields do not count as a change."""
