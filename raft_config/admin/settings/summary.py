@@ -318,6 +318,15 @@ class Summary:
         return RowButton("give", switch_off_label(details.setting, details.state))
 
     @property
+    def switch_beside_action(self) -> RowButton | None:
+        """“See why” must not take the place of the switch, while somebody has the flag."""
+        state = self.details.state
+        values = [state.value, *(value for _condition, value in state.cases)]
+        is_on = self.details.setting.is_flag and any(values)
+        explains = self.action is not None and self.action.kind == "rollout"
+        return self.switch if is_on and explains else None
+
+    @property
     def rolled_out_value(self) -> str:
         """The value that the roll-out ends with, for the button that finishes it."""
         status = self.details.rollout

@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from raft_config import Conditional, config, history
+from raft_config import Conditional, config, history, rollouts
 
 from ...support.html_forms import read_form
 from .conftest import DIFF, EDIT, HISTORY, LIST, SCHEDULES, changed, markup_of, moment, text_of
@@ -166,3 +166,15 @@ def test_resume_that_is_sent_again_does_not_undo_a_later_switch_off(editor):
 
     assert "this form was saved before" in text_of(editor.send_again(page))
     assert config.context(staff=True).LIMIT == 10
+
+
+@pytest.mark.parametrize(("rules", "has_button"), [({"user is ada": True}, True), ({}, False)])
+def test_flag_that_was_taken_back_keeps_its_switch_while_somebody_has_it(editor, rules, has_button):
+    config.OPEN = Conditional(False, rules)
+    rollouts.start("OPEN", True, [("50 %", "1h")])
+    rollouts.take_back("OPEN")
+
+    page = editor.get(LIST).text
+
+    assert 'aria-label="See why: OPEN"' in page
+    assert ('aria-label="Switch off: OPEN"' in page) is has_button
