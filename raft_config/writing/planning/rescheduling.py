@@ -1,7 +1,7 @@
-"""Undoes an immediate change that replaced scheduled changes.
+"""A change that also schedules other changes. No command does both, so it takes several entries.
 
-An example is starting a scheduled change early. The undo has to restore the old values now, and to
-schedule the change again. No command does both, so this undo needs more than one entry.
+One example is the undo of starting a scheduled change early, which restores the old values now and
+schedules the change again. Another is an edit of a list that is made in its scheduled versions too.
 """
 
 from __future__ import annotations
@@ -23,8 +23,8 @@ from .plan import ChangePlan, Encoded
 from .schedule_changes import Replacement
 
 
-class RemovedChange(NamedTuple):
-    """A scheduled change as it was stored, and the plan that schedules it again."""
+class ScheduledPart(NamedTuple):
+    """A scheduled change as it is to be stored, and the plan that does so."""
 
     row: Scheduled
     plan: ChangePlan
@@ -32,35 +32,35 @@ class RemovedChange(NamedTuple):
 
 @dataclass(frozen=True)
 class Rescheduling(Replacement):
-    """Schedules the removed changes again, and then restores the old values."""
+    """Stores each part in the schedule, and then its own values."""
 
-    removed: Mapping[int, RemovedChange] = field(default_factory=dict, repr=False)
-    """Keyed by their former schedule ids. They affect only settings that this plan changes."""
+    parts: Mapping[int, ScheduledPart] = field(default_factory=dict, repr=False)
+    """Keyed by their former schedule ids."""
 
     def only(self, names: Collection[str]) -> ChangePlan:
-        """A removed change is rescheduled with all of its settings, or not at all."""
-        removed = {
+        """A part is scheduled with all of its settings, or not at all."""
+        parts = {
             schedule_id: change
-            for schedule_id, change in self.removed.items()
+            for schedule_id, change in self.parts.items()
             if change.row.values.keys() <= set(names)
         }
-        return ChangePlan.only(replace(self, removed=removed), names)
+        return ChangePlan.only(replace(self, parts=parts), names)
 
     def effects_with(
         self, encoding: Encoded, present: Present, reader: Any = None, wording: Wording = PLAIN
     ) -> Effects:
-        rows = {schedule_id: change.row for schedule_id, change in self.removed.items()}
+        rows = {schedule_id: change.row for schedule_id, change in self.parts.items()}
         rescheduled = replace(present.whole, scheduled=present.whole.scheduled | rows)
         return super().effects_with(encoding, Present.of(rescheduled), reader, wording)
 
     def validate(self) -> None:
         super().validate()
-        for change in self.removed.values():
+        for change in self.parts.values():
             change.plan.validate()
 
     @hides_secrets
     def make(self, author: Author) -> Answer:
-        """Restore the values last, so that a failure partway through loses no scheduled change.
+        """Store its own values last, so that a failure partway through loses no scheduled change.
 
         Only the last entry has the author's request id. So a retry builds a new plan for the
         remaining work.
@@ -68,7 +68,7 @@ class Rescheduling(Replacement):
         self.validate()
         has_stored = False
         try:
-            for schedule_id, change in self.removed.items():
+            for schedule_id, change in self.parts.items():
                 # Without a comment, the scheduled change keeps its own reason.
                 part_author = replace(author, comment="", request_id=f"{author.id}:{schedule_id}")
                 replace(change.plan, expected=self.expected).make(part_author)
