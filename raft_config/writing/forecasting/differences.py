@@ -41,12 +41,14 @@ def text_to_show(name: str, value: Any) -> str:
     """
     setting = declared()[name]
     cases = value.cases if isinstance(value, Conditional) else ()
+    salt = value.salt if isinstance(value, Conditional) else ""
     if setting.is_secret:
         numbers: dict[str, int] = {}
         masked = []
         for condition, case_value in cases:
             number = numbers.setdefault(repr(case_value), len(numbers))
             masked.append((condition, number))
-        return typed_text(ENCRYPTED, MASK, masked)
+        return typed_text(ENCRYPTED, MASK, masked, salt)
     raw_cases = [(condition, setting.to_stored_json(case_value)) for condition, case_value in cases]
-    return typed_text(setting.kind.stored, setting.to_json(for_everybody(value)), raw_cases)
+    raw = setting.to_json(for_everybody(value))
+    return typed_text(setting.kind.stored, raw, raw_cases, salt)

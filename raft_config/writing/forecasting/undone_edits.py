@@ -13,7 +13,7 @@ from typing import Final, NamedTuple
 from django.utils.translation import gettext as _
 from django.utils.translation import ngettext
 
-from ...history.forecast import Span
+from ...history.forecast import Span, Timeline
 from ...history.timeline_text import Wording
 from ...live.setting_state import SettingState, is_rule_edit
 from ...schema import shorten
@@ -30,7 +30,7 @@ MAX_NAME_CHARACTERS: Final = 100
 MAX_CHARACTERS: Final = 300
 
 
-class _Mention(NamedTuple):
+class Mention(NamedTuple):
     """A name in a rule, an item of a list, or a whole rule that has no names."""
 
     place: str
@@ -40,9 +40,15 @@ class _Mention(NamedTuple):
     """What the rule gives, if the setting is a flag."""
 
 
-class _Edit(NamedTuple):
-    removed: set[_Mention]
-    added: set[_Mention]
+class Edit(NamedTuple):
+    """What a value has lost and gained."""
+
+    removed: set[Mention]
+    added: set[Mention]
+
+    @property
+    def is_empty(self) -> bool:
+        return not (self.removed or self.added)
 
 
 def undone_edit_warnings(trial: Trial, old: SettingState, wording: Wording) -> list[Consequence]:
@@ -60,18 +66,18 @@ def _undoes_earlier_edit(trial: Trial, wording: Wording) -> Iterator[Consequence
     own = trial.own
     if own.start is None or own.state.has_value_of(today):  # going back to it is no accident
         return
-    if sentences := _what_is_undone(_edit_between(today, trial.before), today, own):
+    if sentences := _what_is_undone(edit_between(today, trial.before), today, own):
         name = own.state.name
         cause = _("%s is scheduled to change before then, and this value undoes a part of that.")
         text = " ".join([cause % wording.name(name), *sentences])
-        yield Consequence(ConsequenceKind.EDIT_UNDONE, name, text, own.start)
+        yield Consequence(ConsequenceKind.EDIT_UNDONE, name, text, own.start, needs_review=True)
 
 
 def _is_undone_later(trial: Trial, old: SettingState, wording: Wording) -> list[Consequence]:
     spans = list(_spans_that_may_undo(trial))
     if not spans:
         return []
-    edit = _edit_between(old, trial.own.state)
+    edit = edit_between(old, trial.own.state)
     warnings = []
     for span in spans:
         sentences = _what_is_undone(edit, old, span)
@@ -86,36 +92,41 @@ def undone_in_conflict(
     """Say which names of a colleague's edit of `before` are lost if `yours` replaces `theirs`."""
     if yours.setting is None or yours.setting.is_secret:
         return []
-    edit = _edit_between(before, theirs)
+    edit = edit_between(before, theirs)
     mentions = _mentions(yours)
     return _in_sentences(returning=edit.removed & mentions, dropped=edit.added - mentions)
 
 
-def _edit_between(old: SettingState, new: SettingState) -> _Edit:
+def edit_between(old: SettingState, new: SettingState) -> Edit:
     old_mentions = _mentions(old)
     new_mentions = _mentions(new)
-    return _Edit(removed=old_mentions - new_mentions, added=new_mentions - old_mentions)
+    return Edit(removed=old_mentions - new_mentions, added=new_mentions - old_mentions)
 
 
-def _what_is_undone(edit: _Edit, old: SettingState, span: Span) -> list[str]:
-    """Say which part of this edit of `old` the span's value does not have."""
-    if not (edit.removed or edit.added):
-        return []
+def _what_is_undone(edit: Edit, old: SettingState, span: Span) -> list[str]:
+    undone = undone_part(edit, old, span)
+    return _in_sentences(returning=undone.removed, dropped=undone.added)
+
+
+def undone_part(edit: Edit, old: SettingState, span: Span) -> Edit:
+    """The part of this edit of `old` that the span's value does not have."""
+    if edit.is_empty:
+        return edit
     state = span.state
     later = _mentions(state)
     is_filled_segment = later and state.setting and state.setting.segment
     if not (state.cases or is_filled_segment or later & _mentions(old)):
-        return []  # a launch, the end of a beta, or quite another list
+        return Edit(set(), set())  # a launch, the end of a beta, or quite another list
     dropped = edit.added - later
     if state.value is True:  # they get the flag without a rule
         dropped = {mention for mention in dropped if not mention.is_on}
     if span.is_return:  # a list that only the temporary value has is meant to end with it
         places = {mention.place for mention in later}
         dropped = {mention for mention in dropped if mention.place in places}
-    return _in_sentences(returning=edit.removed & later, dropped=dropped)
+    return Edit(removed=edit.removed & later, added=dropped)
 
 
-def _in_sentences(*, returning: set[_Mention], dropped: set[_Mention]) -> list[str]:
+def _in_sentences(*, returning: set[Mention], dropped: set[Mention]) -> list[str]:
     sentences = []
     if returning:
         sentences.append(_("It brings back %s.") % _listed(returning))
@@ -131,31 +142,40 @@ def _spans_that_may_undo(trial: Trial) -> Iterator[Span]:
             is_requested = span.state.has_value_of(trial.before)
             if span.start == own.until and not is_requested:
                 yield span
-        elif span.schedule_id and (own.until is None or (span.start or 0) < own.until):
+        elif _starts_during(span, own):
             yield span
 
 
-def _mentions(state: SettingState) -> set[_Mention]:
-    mentions: set[_Mention] = set()
+def scheduled_during(own: Span, timeline: Timeline) -> list[Span]:
+    """The scheduled values that replace `own` before its end, if it has one."""
+    return [span for span in timeline.after(own) if _starts_during(span, own)]
+
+
+def _starts_during(span: Span, own: Span) -> bool:
+    return bool(span.schedule_id) and (own.until is None or (span.start or 0) < own.until)
+
+
+def _mentions(state: SettingState) -> set[Mention]:
+    mentions: set[Mention] = set()
     if isinstance(state.value, list):
-        mentions.update(_Mention("", text_of(item, is_exact=True)) for item in state.value)
+        mentions.update(Mention("", text_of(item, is_exact=True)) for item in state.value)
     if state.conditional:
         for _text, condition, value in state.conditional.rules:
-            mentions.update(_mentions_in_rule(condition, value))
+            mentions.update(mentions_in_rule(condition, value))
     return mentions
 
 
-def _mentions_in_rule(condition: Condition, value: object) -> Iterator[_Mention]:
+def mentions_in_rule(condition: Condition, value: object) -> Iterator[Mention]:
     """Shares are left out, because a series of scheduled changes is meant to alter them."""
     is_on = value if isinstance(value, bool) else None
     lists = [clause for clause in condition.comparisons if clause.operator in EQUALITIES]
     if not lists and condition.share is None:
-        yield _Mention(str(condition), phrase(condition), is_on)
+        yield Mention(str(condition), phrase(condition), is_on)
     others = [str(clause) for clause in condition.comparisons if clause not in lists]
     for clause in lists:
         place = repr((clause.attribute, clause.operator in NAMING, others))
         for name in clause.operands:
-            yield _Mention(place, name, is_on)
+            yield Mention(place, name, is_on)
 
 
 def _warning(span: Span, sentences: Sequence[str], wording: Wording) -> Consequence:
@@ -172,11 +192,16 @@ def _warning(span: Span, sentences: Sequence[str], wording: Wording) -> Conseque
     can_be_edited = not (span.is_return or span.state.rollout)
     schedule_id = span.schedule_id if can_be_edited else 0
     return Consequence(
-        ConsequenceKind.EDIT_UNDONE, name, text, span.start, later_schedule_id=schedule_id
+        ConsequenceKind.EDIT_UNDONE,
+        name,
+        text,
+        span.start,
+        later_schedule_id=schedule_id,
+        needs_review=True,
     )
 
 
-def _listed(mentions: set[_Mention]) -> str:
+def _listed(mentions: set[Mention]) -> str:
     names = set()
     for mention in mentions:
         name = quoted_if_word(shorten(mention.text, MAX_NAME_CHARACTERS))
