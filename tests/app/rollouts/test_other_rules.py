@@ -173,6 +173,7 @@ def test_list_of_a_step_is_left_alone():
     assert cases() == [("customer is one of 8, 9", True)]
 
 
+@pytest.mark.usefixtures("shares_may_add_up")
 def test_edit_is_refused_if_the_next_step_would_absorb_another_share():
     config.BETA = Conditional(False, [("10 %", True), OUT])
     start("10 %", "15 %")
