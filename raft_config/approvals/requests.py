@@ -8,7 +8,7 @@ user answers the request.
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any
 
@@ -276,6 +276,10 @@ class Closing(Writable):
     request: ChangeRequest
     status: RequestStatus
     user: object
+
+    @property
+    def immediate_values(self) -> Mapping[str, str | None]:
+        return self.request.texts if self.status == RequestStatus.APPROVED else {}
 
     def effects(self, reader: Any = None, wording: Wording = PLAIN) -> Effects:
         if self.status != RequestStatus.APPROVED:
