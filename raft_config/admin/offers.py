@@ -59,7 +59,7 @@ def interpretation_offers(
     preview: ChangePreview, stored: Mapping[str, Value], user: object
 ) -> list[Offer]:
     """The offers to correct or to interrupt a temporary value; [] if the change is unambiguous."""
-    if not preview.plan.nests:
+    if not preview.plan.expires_at:
         return []
     correction = as_correction(preview.plan, Present(stored))
     if correction is None:

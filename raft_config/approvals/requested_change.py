@@ -40,7 +40,7 @@ class RequestedChange(Replacement):
         self.encoded()
         values = {name: _requested_value(name, text) for name, text in self.texts.items()}
         check_attributes(values)
-        encoded(values, self.reset, self.switch)
+        self._checked_texts(values)
         for name, text in self.texts.items():
             if rollout := state_in(name, text).rollout:
                 encoded({name: _requested_value(name, rollout.value)})

@@ -20,8 +20,8 @@ class RecentApplies:
         """Answers by request id, for the threads that are waiting for them."""
         self._same_schedules = (0, -1)
         """The schedule did not change between these two values of last_applied."""
-        self._conditions = (object(), 0)
-        """The result of `conditions_token`, and the version file's token for which it is valid."""
+        self._plain_indexes: tuple[dict[str, int], int | None] = ({}, None)
+        """The result of `plain_indexes`, and the version file's token for which it is valid."""
         self.scheduled_names: tuple[int | None, int, frozenset[str]] = (None, 0, frozenset())
         """A version file token, last_applied at that time, and the scheduled settings' names."""
         self._lineage = ("", "")
@@ -31,7 +31,7 @@ class RecentApplies:
         if lineage != self._lineage:
             self.answers = {}
             self._same_schedules = (0, -1)
-            self._conditions = (object(), 0)
+            self.forget_indexes()
             self._lineage = lineage
 
     def note(self, machine: DatabaseMachine, before: int, after: int) -> None:
@@ -47,25 +47,31 @@ class RecentApplies:
             first = before
         self._same_schedules = first, after
         if machine.has_stored_conditions or not is_unbroken:
-            self._conditions = object(), 0
+            self.forget_indexes()
+        else:
+            indexes, _token = self._plain_indexes
+            indexes.update(machine.new_indexes)
 
     def note_published(self, before: int, after: int) -> None:
         """Record that this process changed the version file's token, after its last `note`."""
-        token, known = self._conditions
-        if known != before:
-            token = object()
-        self._conditions = token, after
+        indexes, token = self._plain_indexes
+        self._plain_indexes = (indexes if token == before else {}), after
 
     def has_same_schedules(self, first: int, last: int) -> bool:
         """Whether it is known that the same changes were scheduled at both indexes."""
         known_from, known_to = self._same_schedules
         return first == last or known_from <= first <= last <= known_to
 
-    def conditions_token(self, file_token: int) -> object:
-        """A token that changes whenever conditions may have changed.
+    def plain_indexes(self, file_token: int) -> dict[str, int]:
+        """The index of each value that is known to have no conditions. The caller may add more.
 
-        Unlike the version file's token, it stays the same when this process applies values without
-        conditions.
+        It stays current while only this process applies entries, and none of them has conditions.
         """
-        token, known = self._conditions
-        return token if known == file_token else file_token
+        indexes, token = self._plain_indexes
+        if token != file_token:
+            indexes = {}
+            self._plain_indexes = indexes, file_token
+        return indexes
+
+    def forget_indexes(self) -> None:
+        self._plain_indexes = {}, None

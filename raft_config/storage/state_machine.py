@@ -142,6 +142,8 @@ class DatabaseMachine:
         self.has_rescheduled = False
         """Whether this object has changed the schedule."""
         self.has_stored_conditions = False
+        self.new_indexes: dict[str, int] = {}
+        """The index of each value that its commands have changed; 0 for one that was reset."""
 
     def apply_all(
         self,
@@ -265,6 +267,7 @@ class DatabaseMachine:
         }
         self._store(State(new_values, new_answers, new_scheduled, plans=state.plans), records)
         self.answers.update(new_answers)
+        self.new_indexes.update({name: state.index_of(name) for name in names})
         self.has_rescheduled |= bool(schedule_ids) or SEAL in names
         self.has_relisted |= any(record.name == MACHINES for record in records)
         last_applied = failed[0] - 1 if failed else max(commands)
@@ -373,6 +376,7 @@ class DatabaseMachine:
 
     def _restore_head(self, head: State) -> None:
         self.has_rescheduled = True
+        self.has_stored_conditions = True  # any value may be different now
         used_before = State(self.values([MACHINES])).used_machines
         names = {*used_before, *head.used_machines, *head.machines}
         restore_all(names - {file_contents.MACHINE}, head.machines)

@@ -14,7 +14,7 @@ from raft_config.admin.changes import stored_values
 from raft_config.admin.forms.why_and_when import Period
 from raft_config.admin.offers import offers_for
 from raft_config.writing.forecasting.trial import Present
-from raft_config.writing.planning.overlaps import nested
+from raft_config.writing.planning.overlaps import as_edit_of_end
 from raft_config.writing.planning.plan import ChangePlan, plan_switch
 
 MIDNIGHT = dt.datetime(2030, 1, 7, tzinfo=dt.timezone.utc)
@@ -40,7 +40,7 @@ def preview_of(plan, start=None, end=None):
 def preview(start=None, end=None, **values):
     """As in the editor, a shorter temporary value only interrupts a longer one."""
     plan = ChangePlan(values, apply_at=at(start), expires_at=at(end))
-    return preview_of(nested(plan, Present()), start, end)
+    return preview_of(as_edit_of_end(plan, Present()), start, end)
 
 
 def visible(text):

@@ -23,7 +23,7 @@ from raft_config.history.states import current_state
 from raft_config.schema import declared
 from raft_config.writing.forecasting.consequences import Consequence, ConsequenceKind
 from raft_config.writing.forecasting.trial import Present
-from raft_config.writing.planning.overlaps import nested
+from raft_config.writing.planning.overlaps import as_edit_of_end
 from raft_config.writing.planning.plan import ChangePlan
 from raft_config.writing.planning.schedule_changes import plan_edit
 
@@ -182,7 +182,7 @@ def in_words(plan):
 
 def temporary(value, start, end, **others):
     plan = ChangePlan({"KEY": value, **others}, apply_at=at(start), expires_at=at(end))
-    return nested(plan, Present())
+    return as_edit_of_end(plan, Present())
 
 
 def shown(plan):

@@ -17,7 +17,7 @@ from raft_config.admin.settings.summary import Summary
 from raft_config.exceptions import AwaitingApprovalError
 from raft_config.schema import MASK, declared
 from raft_config.writing.forecasting.trial import Present
-from raft_config.writing.planning.overlaps import nested
+from raft_config.writing.planning.overlaps import as_edit_of_end
 from raft_config.writing.planning.plan import ChangePlan
 
 from ...support.rollouts import Supervisor, visit
@@ -142,7 +142,7 @@ def test_temporary_value_leaves_the_main_button_to_its_rules_or_to_a_switch_off(
 def test_interrupted_temporary_value_says_so_and_has_its_own_button_to_end_it():
     config.set("LIMIT", 20, expires_at=in_days(9))
     shorter = ChangePlan({"LIMIT": 50}, expires_at=in_days(3))
-    nested(shorter, Present()).propose()
+    as_edit_of_end(shorter, Present()).propose()
 
     summary = summary_of("LIMIT")
     values = [fact.text.partition(" until ")[0] for fact in summary.facts]

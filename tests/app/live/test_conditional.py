@@ -21,17 +21,16 @@ from raft_config import Conditional, config, history
 from raft_config.conf import get_config
 from raft_config.exceptions import InvalidImportError
 from raft_config.exchange import import_export
-from raft_config.live.cache import may_have_conditions
 from raft_config.live.visitors import VISITOR_COOKIE
 from raft_config.middleware import settings_for_visitor
 from raft_config.models import StoredValue
-from raft_config.node.node import get_node
 from raft_config.node.raft import raft_node
 from raft_config.schema import Setting, display_text
 from raft_config.signals import config_changed
 from raft_config.storage.local.version_file import version_file_of
 from raft_config.testing import override_config
 from raft_config.writing.building.command_builder import encoded
+from raft_config.writing.building.plain_values import plain_indexes
 from raft_config.writing.planning.reverts import plan_revert
 from raft_config.writing.sending import delivery
 from tests.app.cli.conftest import run
@@ -405,10 +404,10 @@ def test_setting_that_becomes_a_secret_has_its_value_for_everybody(update_raft_c
 @pytest.mark.usefixtures("site")
 def test_plain_writes_do_not_ask_for_conditions_again(django_assert_num_queries):
     config.BANNER = "Hello"
-    config.BANNER = "Hello again"
+    index = config.set("BANNER", "Hello again")
     stop_periodic_check()
     with django_assert_num_queries(0):
-        assert not may_have_conditions(["BANNER"], get_node().storage.recent)
+        assert plain_indexes(["BANNER"]) == {"BANNER": index}
     config.BANNER = Conditional("Hello", {"country is CH": "Hoi"})
     config.BANNER = "Hi"
     assert config.context(country="CH").BANNER == "Hoi"

@@ -11,15 +11,16 @@ from raft_config.storage.state_machine import DatabaseMachine
     [(1, 10, False, True), (1, 10, True, False), (2, 10, False, False), (1, 11, False, False)],
     ids=["plain value", "conditions", "another process applied", "another process published"],
 )
-def test_conditions_token_outlives_only_our_own_plain_values(
+def test_known_indexes_outlive_only_our_own_plain_values(
     applied_before, token_before, has_conditions, is_kept
 ):
     recent, machine = RecentApplies(), DatabaseMachine("default")
     recent.note(machine, 0, 1)
     recent.note_published(9, 10)
-    token = recent.conditions_token(10)
+    recent.plain_indexes(10).update(FEE=1, BANNER=0)
+    machine.new_indexes = {"FEE": 3}
     machine.has_stored_conditions = has_conditions
     recent.note(machine, applied_before, 3)
     recent.note_published(token_before, 12)
-    assert (recent.conditions_token(12) == token) == is_kept
-    assert recent.conditions_token(13) != token
+    assert recent.plain_indexes(12) == ({"FEE": 3, "BANNER": 0} if is_kept else {})
+    assert recent.plain_indexes(13) == {}

@@ -10,7 +10,7 @@ from raft_config.live.setting_state import state_in
 from raft_config.writing.answering.from_python import write_from_python
 from raft_config.writing.building.command_builder import Author
 from raft_config.writing.forecasting.trial import Present
-from raft_config.writing.planning.overlaps import nested
+from raft_config.writing.planning.overlaps import as_edit_of_end
 from raft_config.writing.planning.plan import ChangePlan
 
 START = timezone.now().replace(microsecond=0)
@@ -25,7 +25,7 @@ def at(hours):
 
 def in_admin(value, start=None, end=None, **others):
     plan = ChangePlan({"FEE": value, **others}, apply_at=at(start), expires_at=at(end))
-    return nested(plan, Present())
+    return as_edit_of_end(plan, Present())
 
 
 def save(*arguments, **others):

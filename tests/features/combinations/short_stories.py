@@ -168,7 +168,7 @@ class ShortStories(LocalSteps):
             return
         self._node(node).start_early(interface, as_seconds(plan.at))
         self.model.data.plans.remove(plan)
-        self._plan(interface, plan.values, None, plan.until, plan.interrupts)
+        self._plan(plan.values, None, plan.until, plan.interrupts)
 
     @needs(lambda self: self._running_plan())
     def correct(self):

@@ -58,7 +58,7 @@ class ListSteps(LocalSteps):
         at, until = self._period(*period)
         name = self.model.settings["flag"].name
         self._node(node).set_conditions(interface, name, (plain, when), seconds(at), seconds(until))
-        self._plan(interface, {"flag": self.model.value_for("flag", plain, when)}, at, until)
+        self._plan({"flag": self.model.value_for("flag", plain, when)}, at, until)
 
     @needs(lambda _steps: True)
     def edit_item(self, interface, node, user, adds):

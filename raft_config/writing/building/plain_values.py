@@ -1,0 +1,92 @@
+"""Keeps a plain value from replacing rules that this process has not seen.
+
+A plain value keeps the rules of its setting, but the log stores whole values. A process that is
+behind, as on a follower or in another container, would store the value without them. So the command
+expects the index at which the process saw no rules, and is planned again after a conflict.
+
+Programs that keep overwriting one value would then spend their time on conflicts. So a process that
+loses twice in a row to other plain values stops expecting an index of that setting for a while.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Collection, Mapping
+from functools import partial
+from typing import Final
+
+from ...conf import get_config
+from ...live import cache
+from ...node.node import get_node
+from ...process.queries import query_committed
+from ...process.refresher import refresher_of
+from ...schema import declared
+from ...state_machine.values import has_more_than_value
+from ...storage import queries
+from ...storage.local.version_file import VERSION
+
+CONTESTED_SECONDS: Final = 10.0
+
+_contested_until: Final[dict[str, float]] = {}
+
+
+def plain_indexes(names: Collection[str]) -> dict[str, int] | None:
+    """The index of each setting; None if one may have conditions, or may be switched off.
+
+    No other values are loaded, so the cost of a write does not grow with the number of settings.
+    """
+    config = get_config()
+    settings = declared()
+    refresher = refresher_of(config)
+    token = refresher.token()
+    loaded = cache.state.loaded
+    is_loaded = loaded and loaded.token == token and loaded.words is refresher.file.words
+    if loaded and is_loaded and loaded.declared is settings:
+        stored = filter(None, map(loaded.stored_value, names))
+        if any(has_more_than_value(value.text) for value in stored):
+            return None
+        return {name: loaded.index_of(name) for name in names}
+    is_renamed = any(settings[name].renamed_from for name in names if name in settings)
+    if is_renamed or len(names) > queries.MAX_KEYS:
+        return None
+    known = get_node().storage.recent.plain_indexes(token)
+    if not all(name in known for name in names):
+        found = _query_plain_indexes(names)
+        if found is None:
+            return None
+        for name, index in found.items():
+            known.setdefault(name, index)  # another thread may have applied a later entry
+    return {name: known[name] for name in names}
+
+
+def _query_plain_indexes(names: Collection[str]) -> dict[str, int] | None:
+    config = get_config()
+    published = refresher_of(config).file.words[VERSION]
+    query = partial(queries.stored_settings, config.database, set(names))
+    try:
+        identity, stored = query_committed(
+            config, query, lambda result: result[0].version >= published
+        )
+    except Exception:  # noqa: BLE001 - the caller then loads all values, which reports the error
+        return None
+    is_current = identity.version >= published
+    if not is_current or any(has_more_than_value(value.text) for value in stored.values()):
+        return None
+    return {name: stored[name].index if name in stored else 0 for name in names}
+
+
+def forget_values() -> None:
+    """After a conflict: another machine may have stored the value, so query it again."""
+    get_node().storage.recent.forget_indexes()
+    refresher_of(get_config()).try_again()
+
+
+def note_contested(names: Collection[str]) -> None:
+    deadline = time.monotonic() + CONTESTED_SECONDS
+    _contested_until.update(dict.fromkeys(names, deadline))
+
+
+def uncontested(indexes: Mapping[str, int]) -> dict[str, int]:
+    """Those of the indexes of plain values that a command should expect."""
+    now = time.monotonic()
+    return {name: index for name, index in indexes.items() if _contested_until.get(name, 0) <= now}

@@ -1,0 +1,145 @@
+"""A plain value keeps the rules of its setting, even those that this process has not seen yet."""
+
+from contextlib import closing
+from dataclasses import replace
+
+import pytest
+
+from raft_config import Conditional, config, history
+from raft_config.conf import get_config
+from raft_config.exceptions import ConflictError
+from raft_config.node.raft import raft_node
+from raft_config.state_machine import Command
+from raft_config.writing.building import plain_values
+from raft_config.writing.building.command_builder import encoded
+from raft_config.writing.sending import delivery
+
+from ...support.peers import PATIENCE_SECONDS, put
+from ..cli.conftest import run
+from .sales import at
+from .test_on_a_follower import ada, cluster  # noqa: F401 - fixtures
+
+ADA = {"user is ada": 1}
+
+
+def last(name):
+    state = history.timeline(name).spans[-1].state
+    return state.value, dict(state.cases)
+
+
+def add_unseen_rule(cluster):  # noqa: F811
+    return cluster.add(Command("rule", encoded({"PRICE": Conditional(30, ADA)})))
+
+
+def in_the_api(browser):
+    path = "/api/settings/PRICE/"
+    browser.client.put(path, {"value": 40}, content_type="application/json")
+
+
+WAYS_TO_40 = {
+    "Python": lambda _browser: config.set("PRICE", 40),
+    "scheduled": lambda _browser: config.set("PRICE", 40, apply_at=at(5)),
+    "command line": lambda _browser: run("set", "PRICE=40"),
+    "API": in_the_api,
+}
+
+
+@pytest.mark.parametrize("way", WAYS_TO_40)
+def test_follower_that_has_just_heard_its_leader_keeps_a_newer_rule(cluster, ada, way):  # noqa: F811
+    config.PRICE = 30
+    add_unseen_rule(cluster)
+
+    WAYS_TO_40[way](ada)
+
+    assert last("PRICE") == (40, ADA)
+
+
+def test_follower_keeps_the_rules_that_were_stored_at_the_expected_index(cluster):  # noqa: F811
+    index = add_unseen_rule(cluster)
+    config.set("PRICE", 40, expected_index=index)
+    assert last("PRICE") == (40, ADA)
+
+
+def test_conflict_names_only_the_settings_whose_index_the_caller_has_given(cluster):  # noqa: F811
+    cluster.set("PRICE", 30)
+    cluster.set("OTHER", 1)
+    with pytest.raises(ConflictError) as conflict:
+        config.update({"PRICE": 40, "OTHER": 2}, expected={"OTHER": 0})
+    assert conflict.value.names == ("OTHER",)
+
+
+@pytest.fixture
+def elsewhere(deploy, tmp_path, monkeypatch):
+    """Set FEE in another container: it has the same database, but shares no memory."""
+    monkeypatch.setattr(plain_values, "_contested_until", {})
+    config.FEE = 6
+    numbers = iter(range(100))
+    with closing(raft_node(replace(get_config(), version_file=tmp_path / "other"))) as other:
+
+        def change(value):
+            command = put("FEE", encoded({"FEE": value})["FEE"], f"other {next(numbers)}")
+            other.propose([command], timeout_seconds=PATIENCE_SECONDS)
+
+        yield change
+
+
+def overtake(monkeypatch, *changes):
+    """Run one of `changes` just before each of the next commands; return all commands."""
+    send = delivery.send
+    waiting = list(changes)
+    sent = []
+
+    def send_late(command, *others):
+        if waiting:
+            waiting.pop(0)()
+        sent.append(command)
+        return send(command, *others)
+
+    monkeypatch.setattr(delivery, "send", send_late)
+    return sent
+
+
+def test_containers_that_take_turns_keep_each_other_s_rules(elsewhere):
+    elsewhere(7)
+    config.FEE = 8
+    elsewhere(Conditional(8, ADA))
+    config.FEE = 9
+    assert last("FEE") == (9, ADA)
+
+
+@pytest.mark.parametrize("earlier", [[], [7]])
+def test_rule_that_is_stored_at_the_last_moment_is_kept(elsewhere, monkeypatch, earlier):
+    values = [*earlier, Conditional(6, ADA)]
+    overtake(monkeypatch, *(lambda value=value: elsewhere(value) for value in values))
+    config.FEE = 9
+    assert last("FEE") == (9, ADA)
+
+
+def test_retry_after_a_lost_race_changes_nothing_again(elsewhere, monkeypatch):
+    overtake(monkeypatch, lambda: elsewhere(7))
+    index = config.set("FEE", 9, request_id="once")
+    config.FEE = 10
+    assert config.set("FEE", 9, request_id="once") == index
+    assert config.FEE == 10
+
+
+def test_programs_that_keep_overwriting_a_value_do_not_starve(elsewhere, monkeypatch):
+    sent = overtake(monkeypatch, *[lambda: elsewhere(7)] * 10)
+    config.FEE = 9
+    config.FEE = 10
+    assert [bool(command.expected) for command in sent] == [True, True, False, False]
+    assert config.FEE == 10
+
+
+def test_contest_is_forgotten_after_a_while(elsewhere, monkeypatch):
+    monkeypatch.setattr(plain_values, "CONTESTED_SECONDS", 0)
+    overtake(monkeypatch, *[lambda: elsewhere(7)] * 2, lambda: elsewhere(Conditional(7, ADA)))
+    config.FEE = 9
+    assert last("FEE") == (9, ADA)
+
+
+def test_each_write_of_one_process_takes_one_entry(deploy):
+    first = config.set("FEE", 6)
+    config.set("FEE", 7)
+    config.reset("FEE")
+    assert config.set("FEE", 8) == first + 3
