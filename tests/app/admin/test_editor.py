@@ -59,7 +59,7 @@ def test_own_page_tells_the_last_changes_and_how_code_reads_it(editor, elsewhere
     elsewhere(LIMIT=30, OPEN=False, user="carol")
     page = editor.text(LIMIT)
     assert re.search(
-        rf"carol today {TIME} 20 → to 30 Undo today {TIME} bob today {TIME} 10 \(default", page
+        rf"carol today {TIME} 20 → to 30 Undo today {TIME} bob today {TIME} default → to 20", page
     )
     assert "config.LIMIT" in page
     assert re.search(r"Changed from the default \(carol, today [^)]*\) · Default: 10", page)
@@ -398,7 +398,7 @@ def test_default_that_a_deployment_changes_while_the_page_is_open_is_not_saved(
 
 def test_save_returns_to_the_search_and_the_row_from_a_page_that_the_list_links_to(editor):
     page = editor.get(f"{LIST}?q=hour").content.decode()
-    link = html.unescape(re.search(r'href="([^"]*edit/[^"]*)"', page)[1])
+    link = html.unescape(re.search(r'href="([^"]*edit/\?name=[^"]*)"', page)[1])
     saved = editor.send(link, LIMIT="30")
     assert saved.redirect_chain == [(f"{LIST}?q=hour#row-LIMIT", 302)]
     undo = re.search(r'class="raft-undo" href="([^"]*)"', saved.content.decode())[1]

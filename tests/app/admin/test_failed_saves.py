@@ -34,7 +34,9 @@ from .conftest import (
 )
 
 
-def test_refusal_is_in_the_language_of_the_page(editor, settings):
+def test_refusal_is_in_the_language_of_the_page(editor, settings, monkeypatch):
+    # Let the time pass the form, so that the write refuses it.
+    monkeypatch.setattr("raft_config.admin.forms.why_and_when.MAX_TIMESTAMP", float("inf"))
     settings.LANGUAGE_CODE = "de"
     page = text_of(editor.send(LIMIT, status=200, LIMIT="30", expires_at="9999-06-01T00:00"))
     assert "Jahr 9999" in page
