@@ -33,7 +33,6 @@ def answer(request: dict[str, Any]) -> dict[str, object]:
     """
     from django.utils.module_loading import import_string  # noqa: PLC0415
 
-    from raft_config import config  # noqa: PLC0415 - needs Django set up
     from raft_config.exceptions import RaftConfigError  # noqa: PLC0415
     from raft_config.node.node import get_node  # noqa: PLC0415
     from raft_config.writing import proposals  # noqa: PLC0415 - needs Django set up
@@ -62,7 +61,7 @@ def answer(request: dict[str, Any]) -> dict[str, object]:
     found = {name: [stored.text, stored.index] for name, stored in node.storage.values().items()}
     return {
         "index": index if "set" in request else None,
-        "value": config.SHOP_NAME,
+        "value": shop_name(),
         "values": found,
         "last": state.last_log_index,
         "snapshot": state.snapshot_index,
@@ -73,6 +72,17 @@ def answer(request: dict[str, Any]) -> dict[str, object]:
         "term": state.current_term,
         "applied": state.last_applied,
     }
+
+
+def shop_name() -> str | None:
+    """What a read of this setting gives; None while the node has no values."""
+    from raft_config import config  # noqa: PLC0415 - needs Django set up
+    from raft_config.exceptions import UnavailableError  # noqa: PLC0415
+
+    try:
+        return str(config.SHOP_NAME)
+    except UnavailableError:
+        return None
 
 
 def changes_per_second(threads: int, keys: int, seconds: float) -> float:
