@@ -2,18 +2,20 @@
 
 from __future__ import annotations
 
+import json
 from datetime import timedelta
 
 import django
 import pytest
 from django import forms
 from django.apps import apps
+from django.contrib.auth.models import User
 from django.core import checks
 from django.core.management import call_command
 from django.utils import timezone
 from django.views.debug import ExceptionReporter
 
-from raft_config import Conditional, config, history, rollouts
+from raft_config import Conditional, config, exchange, history, rollouts
 from raft_config.admin.settings.details import SettingDetails
 from raft_config.approvals import open_requests
 from raft_config.history.states import current_state
@@ -22,6 +24,7 @@ from raft_config.notify.messages import Message
 from raft_config.permissions import create_group_permissions
 from raft_config.schema import Setting, display_text
 from raft_config.schema.masking import revealing_unknown
+from tests.app.cli.conftest import run
 
 from .conftest import EDIT, HISTORY, LIST, SCHEDULES, SETTINGS, moment
 
@@ -71,9 +74,24 @@ def test_python_and_scripts_still_read_it(capsys):
 
 
 @pytest.mark.parametrize("url", [f"{LIST}export/", "/api/settings/export/"])
-def test_only_somebody_who_may_change_it_can_export_it(editor, staff, url):
-    assert PASSWORD in editor.get(url).content.decode()
-    assert PASSWORD not in staff("view_storedvalue").get(url).content.decode()
+def test_export_over_http_does_not_have_it(editor, url):
+    assert PASSWORD not in editor.get(url).content.decode()
+
+
+def test_only_an_export_with_secrets_has_it_and_pruning_keeps_it(staff, capsys):
+    config.LIMIT = 11
+    plain = exchange.export()
+    assert PASSWORD not in json.dumps(plain) + run("export").out
+    assert "these secrets: KEY" in capsys.readouterr().err
+    assert "KEY" not in exchange.plan_import(plain, prune=True).names
+
+    staff("view_storedvalue")
+    viewer = User.objects.get(username="eve")
+    assert PASSWORD not in json.dumps(exchange.export(with_secrets=True, user=viewer))
+    whole = json.loads(run("export", "--with-secrets").out)
+    config.reset("KEY")
+    exchange.plan_import(whole).propose()
+    assert config.KEY == PASSWORD
 
 
 def test_empty_input_keeps_it(editor):

@@ -66,7 +66,7 @@ def test_every_interface_refuses_it(name, editor, monkeypatch):
 @pytest.mark.parametrize("name", VALUES)
 def test_import_refuses_it(name):
     for text, file_name in ((f"{name}={MASK}", ".env"), (json.dumps({name: MASK}), "a.json")):
-        with pytest.raises(InvalidImportError, match=name):
+        with pytest.raises(InvalidImportError, match=REFUSAL):
             exchange.plan_import(exchange.read_settings(text.encode(), file_name))
 
 
