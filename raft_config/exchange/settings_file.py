@@ -289,7 +289,8 @@ def _preference_as_lines(text: str) -> str:
     """Rewrite a multiple choice, in which a comma separates, and two commas stand for one."""
     items = [item.replace(",,", ",") for item in re.findall(r"[^,]+(?:,,[^,]*)*", text)]
     # A preference of another class may hold a list that somebody has typed.
-    is_typed = is_json(text) or "\n" in text or any(item != item.strip() for item in items)
+    is_json_list = is_json(text) and text != "null"
+    is_typed = is_json_list or "\n" in text or any(item != item.strip() for item in items)
     return text if is_typed else "\n".join(map(in_quotes_if_needed, items))
 
 
