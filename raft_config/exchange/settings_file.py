@@ -125,7 +125,8 @@ def _read_stored_form(setting: Setting, entry: Any) -> Any:
     require_known_form(text)
     value = _read_edited(setting, entry["value"])
     cases = [(condition, _read_edited(setting, raw)) for condition, raw in entry.get("if", [])]
-    return setting.clean(Conditional(value, cases, salt_in(text)) if cases else value)
+    edited = Conditional(value, cases, salt_in(text)) if cases else value
+    return setting.clean(marked_as_stored(edited))
 
 
 def _read_edited(setting: Setting, raw: Any) -> Any:
