@@ -1,10 +1,12 @@
 """Each interface warns of the mistakes that a secret's mask would hide, and stores the value."""
 
 import io
+from datetime import timedelta
 
 import pytest
 from django import forms
 from django.core.files.uploadedfile import SimpleUploadedFile
+from django.utils import timezone
 
 from raft_config import Conditional, Setting, config
 from raft_config.exchange.import_export import export, plan_import
@@ -12,7 +14,7 @@ from raft_config.writing.planning.plan import ChangePlan
 
 from ..api.conftest import Api
 from ..cli.conftest import run
-from .conftest import EDIT, LIST, text_of
+from .conftest import EDIT, HISTORY, LIST, text_of
 
 SPACE = (
     "The secret given for KEY begins or ends with a space or a line break. "
@@ -102,3 +104,10 @@ def test_admin_resets_a_secret_without_asking(editor):
     config.KEY = "hunter2"
     editor.send(f"{EDIT}?name=KEY", reset__KEY="on")
     assert config.KEY == ""
+
+
+def test_undo_that_restores_the_schedule_of_a_secret_gets_no_warning(editor):
+    config.KEY = "first"
+    config.set("KEY", "next", apply_at=timezone.now() + timedelta(days=1))
+    index = config.set("KEY", "mistake")
+    assert "does not fully restore" not in editor.text(f"{HISTORY}{index}/revert/")
