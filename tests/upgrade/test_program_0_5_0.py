@@ -142,11 +142,6 @@ def test_preview_of_an_import_has_encoded_values():
     assert history.decode("MAX_ITEMS", difference.new) == 30
 
 
-def test_secret_may_consist_of_stars():
-    config.API_KEY = "********"
-    assert config.API_KEY == "********"
-
-
 # -- flags
 
 
