@@ -21,7 +21,7 @@ from ...schema.conditions.phrases import phrase
 from ...schema.formatting import duration_in_words
 from ...state_machine import Origin, Record
 from ...storage.tallies import Point
-from ...writing.forecasting.rule_warnings import who_keeps_new_value
+from ...writing.forecasting.rule_warnings import shares_removed_by_guard, who_keeps_new_value
 from ..bylines import author_of
 from ..forms.rollouts import ActionForm, StartForm
 from ..times import in_words, moment, with_weekday
@@ -131,9 +131,12 @@ def _note(rollout_status: RolloutStatus, state: SettingState) -> VerdictNote:
 
 def _final_note(rollout_status: RolloutStatus, state: SettingState) -> VerdictNote:
     headline = translate_generated(rollout_status.progress.verdict) or str(rollout_status)
-    if rollout_status.state == TAKEN_BACK:
-        return VerdictNote("stopped", headline, who_keeps_new_value(rollout_status.rollout, state))
-    return VerdictNote("plain", headline)
+    if rollout_status.state != TAKEN_BACK:
+        return VerdictNote("plain", headline)
+    text = who_keeps_new_value(rollout_status.rollout, state)
+    if any(change.origin == Origin.GUARD for change in rollout_status.changes):
+        text = f"{shares_removed_by_guard(state.name, rollout_status.rollout)} {text}".strip()
+    return VerdictNote("stopped", headline, text)
 
 
 def _guard_note(rollout_status: RolloutStatus) -> VerdictNote:
