@@ -196,6 +196,7 @@ class ChangePreview(EffectsInWords):
     ) -> None:
         self.plan = replace(plan, **period._asdict())
         self.period = period
+        self.user = user
         differences, consequences = self.plan.effects(user, WORDING, Present(stored))
         super().__init__(differences, consequences, period)
         self.differences = differences
@@ -216,7 +217,13 @@ class ChangePreview(EffectsInWords):
         return not isinstance(self.plan, Replacement) and repeated == set(self.plan.names)
 
     @property
-    def has_doubtful_secret(self) -> bool:
+    def may_be_a_loss(self) -> bool:
+        """Whether the change has a warning that its author must see before it is saved."""
+        needs_review = any(consequence.needs_review for consequence in self.consequences)
+        return needs_review or self._has_doubtful_secret
+
+    @property
+    def _has_doubtful_secret(self) -> bool:
         """Whether a typed secret looks like a mistake, which would replace a key that works."""
         return any(
             consequence.kind is ConsequenceKind.DOUBTFUL_SECRET

@@ -1,4 +1,4 @@
-"""The choices on the review page, if a change is ambiguous, is cut short, or ends a roll-out."""
+"""The choices on the review page, if a change is ambiguous, would not last, or ends a roll-out."""
 
 from __future__ import annotations
 
@@ -12,18 +12,20 @@ from django.utils.translation import gettext as _
 from django.utils.translation import ngettext
 
 from .. import history
-from ..exceptions import ConflictError, InvalidCommandError
+from ..exceptions import ConflictError, InvalidCommandError, NotPendingError
 from ..history.states import current_state
 from ..rollouts.changes import TAKE_BACK, plan_action
 from ..schema import label_of
 from ..state_machine import Value
-from ..writing.forecasting.consequences import Consequence, ConsequenceKind
+from ..writing.forecasting.consequences import Consequence, ConsequenceKind, Effects
 from ..writing.forecasting.trial import Present
+from ..writing.planning.later_edits import later_edits, with_later_edits
 from ..writing.planning.overlaps import as_correction
 from ..writing.planning.plan import ChangePlan
 from ..writing.planning.schedule_changes import Replacement, utc_datetime
 from .change_preview import ChangePreview, without_repetitions, without_replaced
 from .saving import WITHOUT_APPROVAL
+from .value_steps import ValueStep, coming_step
 from .wording import WORDING
 
 CHOSEN_OFFER: Final = "_offer"
@@ -43,6 +45,8 @@ class Offer(NamedTuple):
     explanation: str = ""
     consequences: Sequence[Consequence] = ()
     """`explanation` and `consequences` are set only if the offer is shown with its own timeline."""
+    scheduled: Sequence[tuple[str, Sequence[ValueStep]]] = ()
+    """For each scheduled change that it would edit too: a heading with its start, and the edits."""
 
 
 def chosen_key(posted: QueryDict) -> str:
@@ -85,7 +89,32 @@ def interpretation_offers(
 
 def offers_for(preview: ChangePreview) -> list[Offer]:
     """The alternatives to saving the change as it is."""
-    return [*_overlap_offers(preview), *_take_back_offers(preview)]
+    return [*_same_edit_offers(preview), *_overlap_offers(preview), *_take_back_offers(preview)]
+
+
+def _same_edit_offers(preview: ChangePreview) -> list[Offer]:
+    """The offer to repeat an edit of names in the scheduled changes that would undo it."""
+    edits = later_edits(Effects(preview.differences, preview.consequences), preview.user)
+    if not edits:
+        return []
+    try:
+        plan = with_later_edits(preview.plan, edits)
+    except (InvalidCommandError, NotPendingError):  # one of them has started just now
+        return []
+    label = ngettext(
+        "Save, and make the same edit in the scheduled change",
+        "Save, and make the same edit in the scheduled changes",
+        len(plan.parts),
+    )
+    scheduled = []
+    for schedule_id, part in sorted(plan.parts.items(), key=lambda item: item[1].row.apply_at):
+        steps = [
+            coming_step(edit.name, edit.span.state.value_text, edit.text)
+            for edit in edits
+            if edit.span.schedule_id == schedule_id
+        ]
+        scheduled.append((_("From %s") % WORDING.time(part.row.apply_at), steps))
+    return [Offer(f"edit {list(plan.parts)}", label, plan, scheduled=scheduled)]
 
 
 def _take_back_offers(preview: ChangePreview) -> list[Offer]:
