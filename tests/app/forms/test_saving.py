@@ -1,6 +1,7 @@
 """What a `SettingsForm` saves, refuses and warns of."""
 
 import time
+from decimal import Decimal
 
 import pytest
 from django import forms
@@ -276,3 +277,9 @@ def test_conflict_lists_items_only_between_two_lists(declare, earlier, theirs):
     config.set("DATA", theirs)
     (error,) = send(tab, DATA="[2]").errors["DATA"]
     assert error.startswith("Somebody else has changed this to")
+
+
+def test_decimal_places_can_be_corrected(declare):
+    declare(PRICE=Setting(Decimal("5.5")))
+    assert saved(send(form_of("PRICE")(), PRICE="5.50")) == ["PRICE"]
+    assert str(config.PRICE) == "5.50"

@@ -157,6 +157,7 @@ def test_new_rule_stands_first_while_it_names_users_unless_it_is_moved(visit, de
     row.get_by_role("checkbox").uncheck()
     ada.press("Save")
     assert "the earlier rule for staff can override the rule for admin" in ada.text()
+    ada.press("Save as it is")
     assert latest().conditional["CHECKOUT"].cases[1] == ("user is admin", False)
 
 
