@@ -51,7 +51,8 @@ def fingerprint_of_effects(
             # The text is not enough: it cuts long values, and masks secrets.
             spans = _spans_of(consequence.timeline) if consequence.timeline else []
             notes.append((consequence.kind, consequence.name, consequence.text, spans))
-    return fingerprint_of(values, notes, *more)
+    # Some plans take their settings from a set, whose order differs between processes.
+    return fingerprint_of(sorted(values, key=repr), sorted(notes, key=repr), *more)
 
 
 def is_as_shown(request: HttpRequest, fingerprint: str) -> bool:

@@ -161,11 +161,15 @@ class RolloutPage(SavingView):
         catch_up()
         return self._plan()
 
+    @property
+    def _rollout_to_stop(self) -> str:
+        """For a pause or a take-back, the id of the roll-out. They work at any step of it."""
+        return self.form.cleaned_data["rollout_id"] if self.is_stop else ""
+
     def _plan(self) -> ChangePlan:
         sent = self.form.cleaned_data
-        if self.is_stop and sent["rollout_id"]:
-            # A stop works even if a step was taken since the page was shown.
-            return changes.plan_action(self.name, sent["action"], rollout_id=sent["rollout_id"])
+        if self._rollout_to_stop:
+            return changes.plan_action(self.name, sent["action"], rollout_id=self._rollout_to_stop)
         if self.action:
             return changes.plan_action(self.name, sent["action"], expected_index=sent["index"])
         return changes.plan_rollout(
@@ -191,11 +195,7 @@ class RolloutPage(SavingView):
         )
 
     def handle_error(self, error: RaftConfigError | ValidationError) -> HttpResponseBase:
-        if (
-            isinstance(error, ConflictError)
-            and self.is_stop
-            and self.form.cleaned_data["rollout_id"]
-        ):
+        if isinstance(error, ConflictError) and self._rollout_to_stop:
             return self.show(ANOTHER_ROLLOUT)
         if not isinstance(error, ValidationError):
             return super().handle_error(error)

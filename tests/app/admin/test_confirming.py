@@ -13,10 +13,12 @@ from django.contrib.auth.models import User
 from django.core.files.uploadedfile import SimpleUploadedFile
 
 from raft_config import Conditional, Setting, approvals, config, history, proposals, rollouts
+from raft_config.admin.fingerprints import fingerprint_of_effects
 from raft_config.exceptions import AwaitingApprovalError, RaftConfigError
 from raft_config.history.states import current_state
 from raft_config.live.setting_state import state_in
 from raft_config.node.node import get_node
+from raft_config.writing.planning.plan import ChangePlan
 
 from ...support.html_forms import read_form
 from .conftest import HISTORY, LIMIT, LIST, SCHEDULES, text_of
@@ -327,6 +329,14 @@ def test_another_secret_is_noticed_although_both_are_masked(editor, update_raft_
     editor.send_again(page, 409)
 
     assert config.KEY == "third"
+
+
+def test_order_of_the_settings_does_not_count():
+    """It may differ in the process that gets the form."""
+    config.update({"LIMIT": 20, "LOOSE": 2}, apply_at=at(2))
+    plans = [ChangePlan({"LIMIT": 30, "LOOSE": 3}), ChangePlan({"LOOSE": 3, "LIMIT": 30})]
+    first, second = (fingerprint_of_effects(*plan.effects()) for plan in plans)
+    assert first == second
 
 
 def test_another_default_is_noticed(editor, update_raft_config):
