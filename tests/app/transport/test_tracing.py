@@ -117,7 +117,9 @@ def test_proposer_sends_the_leader_the_span_it_waits_in(node, spans, peer_url):
     node.receive(from_peer(node, append(1)))
 
     def call_until_answered(_id, _url, name, payload, _timeout_seconds):
-        return transport_for(node.config).call("b", url, name, payload, PATIENCE_SECONDS)
+        transport = transport_for(node.config)
+        transport._clocks.note_reply("b", {})  # or a ping would come before the change
+        return transport.call("b", url, name, payload, PATIENCE_SECONDS)
 
     node.transport.call = call_until_answered
     with pytest.raises(OutcomeUnknownError):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import random
+import re
 import socket
 import sqlite3
 import time
@@ -27,6 +28,7 @@ pytestmark = [pytest.mark.e2e, pytest.mark.long]
 
 RUN_SECONDS = 2.0
 TIMES = 10
+DEADLINE = re.compile(rb"Raft-Deadline: \d+\r\n")
 
 Tables = dict[str, list[dict[str, Any]]]
 SENDERS = 8
@@ -139,7 +141,8 @@ def _send_again(
     cluster: FaultyCluster, captured: list[tuple[str, bytes]]
 ) -> Counter[tuple[str, int]]:
     """How each kind of message was answered."""
-    again = captured * TIMES
+    # A change would be refused for its deadline, but that header is not signed.
+    again = [(node_id, DEADLINE.sub(b"", request)) for node_id, request in captured] * TIMES
     random.shuffle(again)
     with ThreadPoolExecutor(SENDERS) as pool:
         return Counter(pool.map(lambda request: _send(cluster, *request), again))
