@@ -31,9 +31,11 @@ def headline(overview: ClusterOverview) -> str:
         condition = _("All %d nodes agree.") % count
     else:
         condition = _("%(up)d of %(count)d nodes are up.") % {"up": up, "count": count}
-    spare = overview.spare_voters
-    if not spare:
+    if not overview.spare_voters:
         return f"{condition} {_('If one more fails, no setting can be changed.')}"
+    spare = overview.survivable_losses
+    if not spare:
+        return f"{condition} {_('If the leader fails, no other node is ready to take over.')}"
     if up == count:
         margin = ngettext(
             "The cluster survives the loss of one.",
@@ -77,7 +79,11 @@ def _whether_to_stop_voter(overview: ClusterOverview, seen: MemberOverview) -> s
         return _("No, wait until there is a leader.")
     if overview.summary.code not in HAS_QUORUM:
         return _("No, first solve the problem above.")
-    return _("Yes, another one will lead.") if seen.node_id == overview.leader_id else _("Yes")
+    if seen.node_id != overview.leader_id:
+        return _("Yes")
+    if not overview.possible_leaders - {seen.node_id}:
+        return _("No, no other node is ready to lead.")
+    return _("Yes, another one will lead.")
 
 
 def with_commands(text: str) -> SafeString:

@@ -217,6 +217,11 @@ def _remove(view: QuorumView, operation: Operation, texts: OperationTexts) -> Op
     after = view.after(view.configuration.without_member(node_id))
     text = _(texts.remove) % {"node": node_id}
     if node_id == view.leader_id:
+        # The last voter may always lead, so its drain ends by itself.
+        lacks_successor = not view.up_voters - view.ineligible - {node_id}
+        if lacks_successor and len(after.configuration.voters) > 1 and after.spare >= 0:
+            refusal = _("Node %(node)s is the only one that can lead now.")
+            return OperationPlan("", refusal % {"node": node_id})
         text += " " + _(texts.replace_leader)
     return _unless_quorum_is_lost(f"{text} {quorum_text(view, after)}", view, after)
 

@@ -134,6 +134,31 @@ def test_overview_says_in_plain_words_what_may_be_switched_off(node, members, do
     assert [headlines.whether_to_stop(found, member) for member in found.nodes] == advice
 
 
+@pytest.mark.parametrize("obstacle", [{"drained": True}, {"may_lead": False}])
+def test_leader_is_not_safe_to_stop_while_no_other_node_may_lead(node, obstacle):
+    found = composed(b=said("b", **obstacle), c=said("c", **obstacle))
+    assert found.headline == "3 of 3 voters up: one more loss stops writes."
+    assert headlines.headline(found) == (
+        "All 3 nodes agree. If the leader fails, no other node is ready to take over."
+    )
+    advice = [headlines.whether_to_stop(found, member) for member in found.nodes]
+    assert advice == ["No, no other node is ready to lead.", "Yes", "Yes"]
+
+
+@pytest.mark.parametrize(("members", "drained"), [("abc", "c"), ("abcde", "cde")])
+def test_cluster_survives_only_the_losses_that_leave_a_node_to_lead(node, members, drained):
+    found = composed(members=members, **{name: said(name, drained=True) for name in drained})
+    assert headlines.headline(found).endswith("The cluster survives the loss of one.")
+    assert headlines.whether_to_stop(found, found.nodes[0]) == "Yes, another one will lead."
+
+
+def test_drained_node_is_not_offered_as_the_leader(node, admin_client, monkeypatch):
+    found = composed(b=said("b", drained=True))
+    monkeypatch.setattr(overview, "read", lambda **_: found)
+    page = admin_client.get("/admin/raft_config/node/").text
+    assert ("raft-transfer-b" in page, "raft-transfer-c" in page) == (False, True)
+
+
 def test_nodes_that_disagree_are_not_said_to_agree(node):
     found = composed()
     nodes = (*found.nodes[:2], replace(found.nodes[2], disagrees=True))

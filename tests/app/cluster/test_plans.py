@@ -101,6 +101,18 @@ def test_removal_of_the_leader_says_that_another_node_takes_over():
     assert "another node takes over" in plan("remove", "a").text
 
 
+def test_leader_is_not_removed_while_no_other_node_may_lead():
+    found = plan("remove", "a", ineligible=frozenset("bc"))
+    assert (found.text, found.refusal) == ("", "Node a is the only one that can lead now.")
+    assert not found.may_force
+    assert not plan("remove", "a", ineligible=frozenset("b")).refusal
+    assert not plan("remove", "b", ineligible=frozenset("bc")).refusal
+
+
+def test_leader_may_leave_one_drained_voter_behind_whose_drain_then_ends():
+    assert not plan("remove", "a", voters="ab", ineligible=frozenset("b")).refusal
+
+
 @pytest.mark.parametrize(
     "name", ["promote", "remove", "set_url", "transfer", "drain", "undrain", "snapshot"]
 )
