@@ -24,7 +24,11 @@ from django.db import Error as DatabaseFailure
 from django.db import connections
 
 from ..cluster.operate.join import join_cluster
-from ..cluster.operate.leadership import resume, resume_after_other_driver, resume_if_missed
+from ..cluster.operate.leadership import (
+    resume_after_other_driver,
+    resume_if_leaderless,
+    resume_if_missed,
+)
 from ..cluster.report.consistency_check import comparison
 from ..compat import has_failed
 from ..conf import ETCD, get_config
@@ -51,9 +55,6 @@ TAKEOVER_SECONDS = 1.0
 
 BRIEF_SECONDS = 0.05
 """How long a web process drives a single node that has work."""
-
-LEADERLESS_SECONDS = 5.0
-"""How long a drained node waits without a leader before a web process ends the drain."""
 
 
 def drive(node: Node, seconds: float, *, as_standby: bool = False) -> None:
@@ -120,6 +121,7 @@ def drive_or_raise(node: Node, seconds: float, *, as_standby: bool = False) -> N
     if refresher_of(node.config).poll_result(waits=False).has_rollout:
         supervise_rollouts()
     node.run_for(seconds, as_standby=as_standby)
+    resume_if_leaderless(node)
 
 
 class StandbyDriver:
@@ -128,7 +130,6 @@ class StandbyDriver:
     def __init__(self) -> None:
         self._pid = 0
         self._thread: threading.Thread | None = None
-        self._leaderless_since: float | None = None
         self._is_driver = False
         """With `DRIVER = "web"`: whether this process drove last, and so continues at once."""
 
@@ -193,7 +194,6 @@ class StandbyDriver:
         self._is_driver = False
         if node.config.driver == "web":
             drive(node, TAKEOVER_SECONDS)
-            self._end_drain_if_leaderless(node)
             self._is_driver = True
             return 0.0
         # The driver may run on another machine: then only the node's row shows that it works.
@@ -204,18 +204,7 @@ class StandbyDriver:
             refresher_of(node.config).poll_result(waits=False)
             return min(due_in, node.longest_sleep_seconds) + grace
         drive_or_raise(node, TAKEOVER_SECONDS, as_standby=True)
-        self._end_drain_if_leaderless(node)
         return grace
-
-    def _end_drain_if_leaderless(self, node: Node) -> None:
-        """End the drain that a stopping driver began, if no other node has become leader."""
-        state = node.state
-        if not state.drained or state.leader_id is not None:
-            self._leaderless_since = None
-        elif self._leaderless_since is None:
-            self._leaderless_since = node.monotonic()
-        elif node.monotonic() - self._leaderless_since > LEADERLESS_SECONDS:
-            resume(node)
 
 
 def _grace_seconds(node: Node) -> float:

@@ -1,4 +1,4 @@
-"""Transferring leadership, and draining a node before its driver stops."""
+"""Transferring leadership, draining a node before its driver stops, and ending a drain."""
 
 from __future__ import annotations
 
@@ -6,7 +6,9 @@ import logging
 import time
 import uuid
 from contextlib import suppress
+from weakref import WeakKeyDictionary
 
+from ...conf import ETCD
 from ...core.effects import Refused, error_for
 from ...core.events import Drain, TransferLeadership
 from ...core.state import Leader
@@ -18,6 +20,9 @@ from ...storage.local.version_file import version_file_of
 logger = logging.getLogger("raft_config")
 
 POLL_SECONDS = 0.01
+
+LEADERLESS_SECONDS = 5.0
+"""How long a drained node leaves the election to the others."""
 
 STOPPED = "driver stopped"
 RESUMED = "driver resumed"
@@ -32,6 +37,9 @@ shut down.
 
 _missed_resumes: dict[str, float] = {}
 """When a driver started while its database was down, by alias. Child processes inherit this."""
+
+_leaderless_since: WeakKeyDictionary[Node, tuple[int, float]] = WeakKeyDictionary()
+"""For a drained node without a leader: its last entry's term, and when this process noticed."""
 
 
 def transfer_to(node: Node, target: str) -> None:
@@ -137,6 +145,26 @@ def resume_after_other_driver(node: Node) -> None:
     event = node.journal.tables.latest_event(STOPPED, RESUMED, "operator")
     if event is not None and event.kind == STOPPED and event.subject != _DRIVER_ID:
         _end_drain(node)
+
+
+def resume_if_leaderless(node: Node) -> None:
+    """End a drain that may be keeping the cluster without a leader. Raises the database's errors.
+
+    The others may be drained too. Or they lack an entry that this node has, so that it cannot vote
+    for them. Then only this node can be elected.
+    """
+    state = node.latest.seen
+    if state is None or not state.drained or state.leader_id or node.config.engine == ETCD:
+        _leaderless_since.pop(node, None)
+        return
+    now = node.monotonic()
+    term, since = _leaderless_since.setdefault(node, (state.last_log_term, now))
+    if term != state.last_log_term:  # there was a leader while another process drove the node
+        _leaderless_since[node] = (state.last_log_term, now)
+    elif now - since > LEADERLESS_SECONDS:
+        del _leaderless_since[node]
+        _end_drain(node)
+        logger.warning("Node %s has ended its drain, because it has no leader.", node.node_id)
 
 
 def _end_drain(node: Node) -> None:

@@ -9,11 +9,12 @@ from django.core.handlers.wsgi import WSGIHandler
 from django.db import DatabaseError, OperationalError
 
 from raft_config import config
-from raft_config.background.driver import LEADERLESS_SECONDS, StandbyDriver, drive
+from raft_config.background.driver import StandbyDriver, drive
 from raft_config.cluster import prepare_to_stop, resume
 from raft_config.cluster.operate import leadership
 from raft_config.cluster.report import status
 from raft_config.core.events import Drain
+from raft_config.core.log import Entry
 from raft_config.exceptions import RolledBackError
 from raft_config.process.refresher import refresher_of
 from raft_config.schema import Setting
@@ -187,8 +188,45 @@ def test_node_drained_by_its_driver_campaigns_when_nobody_else_leads(
     node.clock.skipped += 10.0
     standby.drive_if_overdue(node)
     assert node.state.drained
-    node.clock.skipped += LEADERLESS_SECONDS
+    node.clock.skipped += leadership.LEADERLESS_SECONDS
     eventually(lambda: standby.drive_if_overdue(node) and node.state.is_leader)
+
+
+@pytest.fixture
+def drained(node):
+    """An operator has drained it, and its leader is silent."""
+    node.receive(from_peer(node, append(1, Entry(1, 1))))
+    node.process(Drain(drained=True))
+    drive_later(node, 10)
+    assert (node.state.leader_id, node.state.drained) == (None, True)
+    return node
+
+
+def drive_later(node, seconds):
+    node.clock.skipped += seconds
+    node.tick()
+    drive(node, 0.0)
+
+
+def test_driver_ends_a_drain_that_leaves_the_cluster_without_a_leader(drained, caplog):
+    drive_later(drained, leadership.LEADERLESS_SECONDS + 1)
+    assert not drained.state.drained
+    assert "Node a has ended its drain, because it has no leader." in caplog.messages
+    eventually(lambda: drive_later(drained, 0.5) or drained.state.is_leader)
+
+
+def test_drain_outlasts_an_election_that_another_node_wins(drained):
+    drained.clock.skipped += leadership.LEADERLESS_SECONDS + 1
+    drained.receive(from_peer(drained, append(2)))
+    drive_later(drained, 0)
+    drive_later(drained, 10)  # that leader is gone too, and the wait begins again
+    assert drained.state.drained
+
+
+def test_wait_begins_again_if_there_was_a_leader_while_another_process_drove(drained):
+    drained.receive(from_peer(drained, append(2, Entry(2, 2), previous=(1, 1))))
+    drive_later(drained, 10)
+    assert (drained.state.leader_id, drained.state.drained) == (None, True)
 
 
 # -- a database that fails

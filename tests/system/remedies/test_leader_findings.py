@@ -79,18 +79,36 @@ def test_changes_work_again_once_the_named_nodes_are_started(shared: Cluster) ->
     change(shared, "a", "after the outage")
 
 
-@pytest.mark.follows("no-leader", "drained")
-def test_drained_survivors_elect_a_leader_once_the_drain_ends(shared: Cluster) -> None:
+@pytest.mark.follows("no-leader")
+def test_survivors_elect_a_leader_once_their_drivers_run(shared: Cluster) -> None:
+    for node_id in "bc":
+        edit_settings(shared, node_id, 'RAFT_CONFIG["STANDBY_DRIVER"] = False')
+        shared.deploy(node_id)
+    wait_for(lambda: shared.manage("a", "raft_transfer", "a", "--yes").returncode == 0)
+    stop(shared, "c")
+    stop(shared, "a")
+    wait_for(lambda: shared.agents["b"].ask()["leader"] is None)
+    shared.stop("b", processes.RAFT)
+    shared.start_one("c", processes.WEB)
+    await_remedy(shared, "b", "no-leader", "check that a driver runs on each node")
+    for node_id in "bc":
+        shared.start_one(node_id, processes.RAFT)
+    change(shared, "b", "driven again")
+    start(shared, "a")
+    await_health(shared, "driven again")
+
+
+@pytest.mark.follows("drained")
+def test_drained_survivors_elect_a_leader_by_themselves(shared: Cluster) -> None:
     for node_id in "bc":
         wait_for(
             lambda node_id=node_id: shared.manage(node_id, "raft_drain", "--yes").returncode == 0
         )
-    stop(shared, "a")
-    await_remedy(shared, "b", "no-leader", "not all of them are drained")
     await_remedy(shared, "b", "drained", "`manage.py raft_drain c --off`")
-    for node_id in "cb":
+    stop(shared, "a")
+    change(shared, "b", "led again")
+    for node_id in "bc":  # a drain lasts if the other node was elected first
         shared.do("b", "raft_drain", node_id, "--off", "--yes")
-        change(shared, "b", "led again")
     start(shared, "a")
     await_health(shared, "led again")
 

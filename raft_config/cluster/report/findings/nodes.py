@@ -108,6 +108,7 @@ DRAINED: Final = warning(
     noop("If its driver is stopped, start it. Otherwise: `manage.py raft_drain %(node)s --off`"),
 )
 """It still votes and stores changes. Stopping a driver drains its node until a driver runs again.
+A drain also ends when the node has had no leader for 5 seconds.
 """
 SAME_SECRETS: Final = ok("same-secrets", noop("Node %(node)s has the same SECRETS."))
 OTHER_SECRETS: Final = warning(

@@ -46,7 +46,7 @@ NO_LEADER: Final = error(
     noop("%(up)d of %(voters)d voters up, but none of them leads yet."),
     noop(
         "An election takes a few seconds. If there is no leader after that, check that a driver "
-        "runs on each node, and that not all of them are drained."
+        "runs on each node."
     ),
     stops_changes=True,
 )
