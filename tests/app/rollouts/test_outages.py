@@ -16,6 +16,7 @@ from raft_config.exceptions import (
     UnsupportedCommandError,
 )
 from raft_config.models import Change
+from raft_config.rollouts.progress import RUNNING
 from raft_config.schema import Setting
 from raft_config.state_machine import ROLLOUTS, Origin
 from raft_config.writing.sending import delivery
@@ -85,3 +86,27 @@ def test_error_that_does_not_pass_by_itself_gives_a_notice():
     error = UnsupportedCommandError(5, 4, ["b"])
     fail_overdue_step(Supervisor(), error)
     assert notices() == [f"Step 1 of 2: 10 %. {error}"]
+
+
+@pytest.mark.parametrize("missed_change", [rollouts.take_back, rollouts.pause])
+def test_node_that_was_behind_gives_no_notice_about_a_roll_out_that_has_changed(missed_change):
+    unpatched = {"catch_up": delivery.catch_up, "send": delivery.send}
+
+    def receive_missed_change():
+        with mock.patch.multiple(delivery, **unpatched):
+            missed_change("CHECKOUT")
+
+    with mock.patch.object(delivery, "catch_up", receive_missed_change):
+        fail_overdue_step(Supervisor(), UnsupportedCommandError(5, 4, ["b"]))
+    assert rollouts.status("CHECKOUT").state != RUNNING
+    assert notices() == []
+
+
+def test_notice_waits_until_the_node_has_caught_up():
+    supervisor = Supervisor()
+    error = UnsupportedCommandError(5, 4, ["b"])
+    with mock.patch.object(delivery, "catch_up", side_effect=UnavailableError("It lags.")):
+        fail_overdue_step(supervisor, error)
+    assert notices() == []
+    fail_overdue_step(supervisor, error)
+    assert len(notices()) == 1
