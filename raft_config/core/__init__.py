@@ -22,10 +22,10 @@ the next step, and a simulator can try millions of steps in any order that a net
 
 Where to read. Start with the values: `configuration`, `log`, `messages`, `state`; then the input
 and output: `events`, `effects`. Each subject of the paper has a module: `roles`, `election`,
-`replication`, `commit`, `snapshot`, `membership`, `transfer`, `read_index`; `rest` is not from the
-paper. `raft.step` calls them with one shared `step_context`. `pipeline` steps an event and stores
-the result, and `coalescing` decides which messages can be delayed. `encoding` writes these values
-as JSON. Only the standard library and `exceptions` are imported.
+`replication`, `commit`, `snapshot`, `membership`, `transfer`, `read_index`; `rest` and `replay` are
+not from the paper. `raft.step` calls them with one shared `step_context`. `pipeline` steps an event
+and stores the result, and `coalescing` decides which messages can be delayed. `encoding` writes
+these values as JSON. Only the standard library and `exceptions` are imported.
 
 "Raft §5.2" cites the extended paper by Ongaro and Ousterhout, "thesis §6.4" Ongaro's dissertation.
 docs/design/architecture.md lists where this implementation differs, and why.

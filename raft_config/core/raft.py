@@ -22,6 +22,7 @@ from . import (
     membership,
     messages,
     read_index,
+    replay,
     replication,
     rest,
     snapshot,
@@ -62,9 +63,8 @@ def step(
     if isinstance(context.state.role, Leader):
         _serve_peers(context)
     else:
-        # Keep the earliest lag, even across a change of leader or role.
-        lag = state.lag
-        if lag not in (None, context.state.role.lag):
+        lag = replay.lag_after(context, state)
+        if lag != context.state.lag:
             context.set_role(replace(context.state.role, lag=lag))
     if context.state.commit_index > context.state.last_applied and not isinstance(event, Applied):
         apply_limit = context.state.last_applied + settings.max_apply_entries

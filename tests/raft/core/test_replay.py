@@ -2,10 +2,15 @@
 
 from dataclasses import replace
 
+import pytest
+
+from raft_config.core import Configuration, Member
 from raft_config.core.events import AddLearner, Remove, TakeSnapshot, TransferLeadership
-from raft_config.core.messages import RequestVote, TimeoutNow
+from raft_config.core.log import Entry
+from raft_config.core.messages import AppendEntries, RequestVote, TimeoutNow
 from raft_config.core.step_context import envelope_from
 
+from .build import follower
 from .cluster import QUICK, add_node, cluster, elect, leaders, settle, values, write
 
 SMALL_BATCHES = replace(QUICK, max_batch_entries=2, trailing_entries=0)
@@ -182,3 +187,64 @@ def test_member_that_only_lags_is_not_replaying():
     network.run_until(lambda: node.state.lag is not None)
     assert node.state.lag.index > node.state.last_log_index
     assert not node.state.is_replaying
+
+
+# -- an empty node hears of two logs, because a backup is restored while it joins
+
+ALONE = Configuration((Member("a", incarnation="first a"),), 1, generation="restored")
+JOINED = Configuration((Member("a", incarnation="new"), Member("b")), 2, generation="restored")
+
+
+def empty_node():
+    return follower(term=0, log="", configuration=Configuration(), incarnation="new")
+
+
+def hear(node, *entries, commit, term=2, generation="restored"):
+    node.receive("b", AppendEntries(term, 0, 0, entries, commit), generation=generation)
+    node.apply()
+
+
+def joined_after_a_longer_log(members=JOINED):
+    node = empty_node()
+    hear(node, commit=100, term=1, generation="former")
+    hear(node, Entry(1, 2, configuration=ALONE), Entry(2, 2, configuration=members), commit=2)
+    assert node.state.is_replaying
+    return node
+
+
+def test_node_stops_waiting_for_the_entries_of_a_former_cluster():
+    node = joined_after_a_longer_log()
+    hear(node, commit=2)
+    assert (node.state.is_replaying, node.state.has_caught_up) == (False, True)
+
+
+@pytest.mark.parametrize(
+    "heartbeat",
+    [{"commit": 1}, {"commit": 3}, {"commit": 2, "term": 3}, {"commit": 2, "generation": "former"}],
+    ids=["late", "more is committed", "the leader has committed nothing yet", "another log"],
+)
+def test_only_the_current_commit_index_of_its_log_ends_the_wait(heartbeat):
+    node = joined_after_a_longer_log()
+    hear(node, **heartbeat)
+    assert node.state.is_replaying
+
+
+def test_no_heartbeat_ends_the_wait_while_the_log_names_an_earlier_database():
+    node = joined_after_a_longer_log(replace(ALONE, index=2))
+    hear(node, commit=2)
+    assert node.state.is_replaying
+
+
+def test_shorter_log_of_a_former_cluster_does_not_end_the_replay_early():
+    node = empty_node()
+    hear(node, commit=1, term=1, generation="former")
+    hear(node, Entry(1, 2, configuration=ALONE), commit=100)
+    assert (node.state.is_replaying, node.state.is_only_voter) == (True, False)
+
+
+def test_higher_commit_index_survives_a_power_cut():
+    node = empty_node()
+    hear(node, commit=1, generation="former")
+    hear(node, commit=100)
+    node.storage.crash()
+    assert node.state.lag.index == 100

@@ -16,6 +16,7 @@ class Start(Enum):
     GROWN = "grown"
     REGROWN = "regrown"
     REPLACED = "replaced"
+    TWO_GENERATIONS = "two generations"
     PREPARED = "prepared"
     DIVERGED = "diverged"
 
@@ -77,6 +78,7 @@ class Bounds:
     older_copy: OlderCopy | None = None
     recovery: bool = False
     rejoining: bool = False
+    joining: bool = False
 
     founders_wait: bool = False
     """A node without a log does not campaign once a peer has a cluster, as on real nodes."""
@@ -91,14 +93,14 @@ class Bounds:
     @property
     def founders(self) -> str:
         """The nodes that are members from the beginning."""
-        if self.start in (Start.GROWN, Start.REPLACED):
+        if self.start in (Start.GROWN, Start.REPLACED, Start.TWO_GENERATIONS):
             return "a"
         return self.node_ids[:-1] if self.additions else self.node_ids
 
     @property
     def loses_data(self) -> bool:
         """Only then do databases have incarnations, which take up entries of the log."""
-        return bool(self.wipe or self.older_copy or self.recovery)
+        return bool(self.wipe or self.older_copy or self.recovery or self.joining)
 
     @property
     def is_symmetric(self) -> bool:

@@ -12,6 +12,7 @@ from raft_config.core import (
     membership,
     raft,
     read_index,
+    replay,
     replication,
     rest,
     snapshot,
@@ -33,6 +34,7 @@ TWO_LOGS = "Two logs differ"
 WRONG_VALUES = "Nodes applied differently"
 STALE_READ = "A read misses a change"
 DRAINED = "A drained node campaigns"
+ENDLESS_REPLAY = "A node replays for ever"
 CORE_STOPS = "A safety rule would have been broken"
 
 OWN_BUGS = [
@@ -162,8 +164,20 @@ OWN_BUGS = [
     Bug(
         "the start of a replay is not flushed",
         effects.must_be_durable,
-        "or (after.is_replaying and not before.is_replaying)",
+        "or (after.is_replaying and after.lag != before.lag)",
         "",
+    ),
+    Bug(
+        "an empty node keeps the first commit index that it hears",
+        replay.lag_after,
+        "before.configuration.is_unknown",
+        "False",
+    ),
+    Bug(
+        "a node waits for the commit index of another generation",
+        replay.lag_after,
+        "_has_all_that_is_committed(context)",
+        "False",
     ),
     # -- older copies and recovery
     Bug(

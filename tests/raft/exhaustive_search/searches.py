@@ -38,6 +38,17 @@ _RECOVERY = Bounds(
     recovery=True,
     rejoining=True,
 )
+_JOINING = Bounds(
+    start=Start.TWO_GENERATIONS,
+    terms=4,
+    candidates="ac",
+    entries=10,
+    batch=3,
+    chunk_bytes=100,
+    version=FIRST_VERSION,
+    proposals=False,
+    joining=True,
+)
 
 SMALL = {
     "elections": Bounds(terms=2, entries=2),
@@ -59,6 +70,7 @@ SMALL = {
     "older copy": replace(_COPY, entries=3, candidates="c"),
     "older copy of a resting leader": replace(_COPY, nodes=2, terms=1, entries=3, rest=True),
     "recovery": replace(_RECOVERY, start=Start.FOUNDED, entries=5, proposals=False),
+    "joining during a restore": _JOINING,
 }
 """For `make test`."""
 
@@ -129,6 +141,9 @@ LARGE = {
     "older copy, rest and fetches": replace(_COPY, entries=3, rest=True, fetches=True),
     "recovery": replace(_RECOVERY, start=Start.FOUNDED, entries=6),
     "recovery while founding": replace(_RECOVERY, proposals=False),
+    "joining during a restore, restarts and late message": replace(
+        _JOINING, restarts=True, late_message=True
+    ),
 }
 """For `.ci/more orders`."""
 

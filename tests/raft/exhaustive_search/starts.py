@@ -11,9 +11,10 @@ from .bounds import Start
 from .cluster import Cluster
 from .node import NEW_DATABASE, Action, empty_node, first_members
 from .safety import Histories
-from .state import State, Step, Transition
+from .state import HISTORY, State, Step, Transition
 from .steps.elections import Campaign
 from .steps.proposals import next_proposal
+from .steps.recovery import Recovery
 from .steps.replication import Heartbeat
 from .steps.wipes import WipeWithJoin
 
@@ -66,6 +67,29 @@ def _replaced(script: Script) -> None:
         script.settle("b", followers="c")
 
 
+def _two_generations(script: Script) -> None:
+    """Node a is empty, and two leaders have added it. Neither has reached it yet.
+
+    Node b leads term 3 of the longer log, whose first entries name a as the only voter. Node c
+    leads term 2 of a new generation, as after the restore of a backup.
+    """
+    _founded(script)
+    script.propose("a")
+    script.propose("a")
+    script.handle("a", AddLearner("b", incarnation="b"))
+    script.settle(followers="b")
+    script.handle("b", Campaign())  # nobody hears it, so the two leaders get different terms
+    script.elect("b", voters="a")
+    script.settle("b", followers="a")
+    script.handle("b", Remove("a"))
+    script.settle("b", followers="a")
+    script.handle("a", WipeWithJoin())
+    script.recover("c")
+    script.elect("c", voters="")
+    for leader in "bc":
+        script.handle(leader, AddLearner("a", incarnation=NEW_DATABASE, promote=False))
+
+
 def _add_the_others(script: Script) -> None:
     for node_id in script.bounds.node_ids[1:]:
         script.handle("a", AddLearner(node_id, incarnation=node_id))
@@ -100,6 +124,7 @@ _STARTS = {
     Start.GROWN: _grown,
     Start.REGROWN: _regrown,
     Start.REPLACED: _replaced,
+    Start.TWO_GENERATIONS: _two_generations,
     Start.PREPARED: _prepared,
     Start.DIVERGED: _diverged,
 }
@@ -125,6 +150,9 @@ class Script:
 
     def propose(self, leader: str) -> None:
         self.handle(leader, next_proposal(self.cluster.values[self._node(leader)]))
+
+    def recover(self, node_id: str) -> None:
+        self._take(Recovery(self.cluster).recovery_of(self._node(node_id), self.state[HISTORY]))
 
     def elect(self, candidate: str, voters: str) -> None:
         """Each of the voters gets the request, even if the candidate has won by then."""

@@ -7,6 +7,7 @@ from .manual import RELIABILITY, row_of
 from .planted import (
     CORE_STOPS,
     DRAINED,
+    ENDLESS_REPLAY,
     LOST_ENTRY,
     STALE_READ,
     TWO_COMMITS,
@@ -19,6 +20,7 @@ from .planted import (
 from .search import search
 from .searches import LARGE, LATE_FORWARD, UNSAFE
 
+JOINING = "joining during a restore, restarts and late message"
 REPLAY = "a node campaigns while it replays the log"
 ANY_DATABASE_COUNTS = (
     "a wiped database speaks for the old one + any database counts as the known one"
@@ -93,6 +95,8 @@ FINDINGS = [
     ("older copy, rest and fetches", "a leader appends straight after a rest", TWO_LOGS, 6),
     ("recovery", "generations are not compared", CORE_STOPS, 7),
     ("recovery while founding", "generations are not compared", CORE_STOPS, 5),
+    (JOINING, "an empty node keeps the first commit index that it hears", LOST_ENTRY, 4),
+    (JOINING, "a node waits for the commit index of another generation", ENDLESS_REPLAY, 6),
 ]
 """The search, the planted bug, its harm, and the steps of the shortest path."""
 

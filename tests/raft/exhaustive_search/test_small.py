@@ -7,6 +7,7 @@ import pytest
 from .cluster import Cluster
 from .planted import (
     DRAINED,
+    ENDLESS_REPLAY,
     LOST_ENTRY,
     STALE_READ,
     TWO_COMMITS,
@@ -25,19 +26,20 @@ STATES = {
     "restarts": 1368,
     "snapshots": 232,
     "removals": 690,
-    "additions": 236,
+    "additions": 226,
     "reads": 2528,
-    "reads and restarts": 2256,
+    "reads and restarts": 1836,
     "forwards": 1748,
     "transfers": 842,
     "drains": 518,
     "rest": 882,
     "fetches": 238,
     "wipe": 1257,
-    "rejoining a grown cluster": 10509,
+    "rejoining a grown cluster": 10450,
     "older copy": 5802,
     "older copy of a resting leader": 702,
     "recovery": 3206,
+    "joining during a restore": 101,
 }
 """A change of the core may change these. If one falls, check that no kind of step got lost."""
 
@@ -72,6 +74,16 @@ FINDINGS = [
     ("older copy", "a leader appends at once", TWO_LOGS),
     ("older copy of a resting leader", "a leader appends straight after a rest", TWO_LOGS),
     ("recovery", "generations are not compared", "lead term 3"),
+    (
+        "joining during a restore",
+        "an empty node keeps the first commit index that it hears",
+        LOST_ENTRY,
+    ),
+    (
+        "joining during a restore",
+        "a node waits for the commit index of another generation",
+        ENDLESS_REPLAY,
+    ),
 ]
 
 

@@ -8,6 +8,7 @@ from .drains import Drains
 from .elections import Elections
 from .fetches import Fetches
 from .forwards import Forwards
+from .joining import Joining
 from .kind import StepKind
 from .older_copies import OlderCopies
 from .proposals import Proposals
@@ -44,5 +45,6 @@ def kinds_of_steps(bounds: Bounds) -> list[type[StepKind]]:
         OlderCopies: bounds.older_copy,
         Recovery: bounds.recovery,
         Rejoining: bounds.rejoining,
+        Joining: bounds.joining,
     }
     return [kind for kind in is_used if is_used[kind]]

@@ -26,16 +26,16 @@ RECOVERED_GENERATION = "recovered generation"
 class Recovery(StepKind):
     def __init__(self, cluster: Cluster) -> None:
         super().__init__(cluster)
-        self._recovery = cache(self._recovery)
+        self.recovery_of = cache(self.recovery_of)
 
     def steps(self, state: State) -> Iterator[Step]:
         if self.has_lost_data(state):
             return
         for node in state[NODES]:
             if self.cluster.values[node].state.configuration.members:
-                yield self._recovery(node, state[HISTORY])
+                yield self.recovery_of(node, state[HISTORY])
 
-    def _recovery(self, node: int, histories: int) -> Step:
+    def recovery_of(self, node: int, histories: int) -> Step:
         """In the new generation, all that the survivor has stored counts as committed."""
         values = self.cluster.values
         transition = self.cluster.handle(node, Recover())
