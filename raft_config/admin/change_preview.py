@@ -41,7 +41,7 @@ _IN_TIMELINE: Final = frozenset({ConsequenceKind.PERIOD, ConsequenceKind.RETURNS
 
 
 class _LineStyle(Style):
-    compares_members = True
+    itemizes_named_lists = True
 
     def mark(self, line: str, kind: str = SAME) -> str:
         return isolated(super().mark(line, kind))

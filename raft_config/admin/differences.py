@@ -32,7 +32,7 @@ class HtmlStyle(Style):
     """Renders the summary of a change as HTML. Everything except a SafeString is escaped."""
 
     quotes_words = False
-    compares_members = True
+    itemizes_named_lists = True
 
     def fill(self, template: str, **facts: str) -> str:
         escaped = {key: conditional_escape(fact) for key, fact in facts.items()}

@@ -67,7 +67,7 @@ class Style:
     """The history passes `past_side_of`, because today's default may not be the one it had."""
     quotes_words: ClassVar[bool] = True
     """Whether added and removed names need quotes, because `mark` does not set them apart."""
-    compares_members: ClassVar[bool] = False
+    itemizes_named_lists: ClassVar[bool] = False
     """Whether even a short named list is described by its added and removed items."""
 
     def fill(self, template: str, **facts: str) -> str:
@@ -355,7 +355,7 @@ class _Summarizer:
         are_known = old.is_known and new.is_known
         by_item: list[_Statement] = []
         setting = self.after.setting
-        is_itemized = self.style.compares_members and setting and setting.segment
+        is_itemized = self.style.itemizes_named_lists and setting and setting.segment
         if is_itemized or old.is_long or new.is_long:
             by_item = list(self._describe_items(old, new))
         if by_item:
