@@ -403,9 +403,9 @@ def test_joining_has_to_be_typed_and_can_be_looked_at_first(written, peers):
     assert written.state.incarnation == before
 
 
-def test_plan_to_join_warns_of_the_defaults(written, peers):
+def test_plan_to_join_says_to_keep_visitors_away(written, peers):
     member_found(peers)
-    assert "serves the defaults" in recover("--join", "http://b.test/raft", "--plan").out
+    assert "Keep visitors away" in recover("--join", "http://b.test/raft", "--plan").out
 
 
 def test_node_that_is_in_no_cluster_is_nothing_to_join(written, peers):

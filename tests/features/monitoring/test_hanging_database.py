@@ -45,8 +45,18 @@ BODIES = {
 }
 
 
+earlier_threads = set()
+
+
+@pytest.fixture(autouse=True)
+def _note_earlier_threads():
+    """The node of an earlier test keeps its idle threads for a minute."""
+    earlier_threads.update(threading.enumerate())
+
+
 def answering_threads():
-    return [thread for thread in threading.enumerate() if thread.name == "raft-answer"]
+    threads = set(threading.enumerate()) - earlier_threads
+    return [thread for thread in threads if thread.name == "raft-answer"]
 
 
 @pytest.fixture
