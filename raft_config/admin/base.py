@@ -49,6 +49,7 @@ from .change_preview import ASKS_FOR_EFFECT
 from .csrf import Continuation, csrf_refusal, lacks_only_token, renew_token
 from .index import CLUSTER_PAGE_NAME, ReadOnlyAdmin, Request
 from .large_forms import limits_for_script, read_form
+from .overdue import overdue_note
 from .problems import PageError, PageProblem, with_lost_files_advice
 from .unanswered_saves import UNANSWERED, cluster_problem, has_unanswered_save, show_notices
 from .user_search import searchable_user_admin
@@ -232,6 +233,7 @@ class PageAdmin:
         state = {
             "tabs": self._tabs(request, to_approve),
             "attention": self.attention(),
+            "overdue": overdue_note(request.user),
             "problem": problem,
         }
         return self._page(request, template, title, {**state, **context}, status)

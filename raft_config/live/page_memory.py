@@ -55,8 +55,8 @@ class Search:
     """Whether guests must not get the copy that this visitor renders."""
     differences: dict[Read, str] = field(default_factory=dict)
     """The visitor's digests that led away from the first page, in order."""
-    version: int = 0
-    """The version of the settings from which those digests were made."""
+    edition: object = None
+    """The edition of the settings from which those digests were made."""
     had_outage: bool = False
     is_misled: bool = False
     """Whether an error gave the view another value than the one in the copy's key."""

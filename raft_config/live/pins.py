@@ -15,7 +15,7 @@ from contextvars import ContextVar
 from typing import Any, Final
 
 from ..storage.local.version_file import TOKEN
-from .cache import latest, state
+from .cache import in_force, latest, state
 from .value_set import Loaded
 
 
@@ -27,14 +27,15 @@ class Pin:
     def __init__(self, loaded: Loaded | None = None) -> None:
         self.loaded = loaded
         # One lock per pin: a shared lock that is held during a fork would block the child forever.
-        self.lock = threading.Lock()
+        # It is reentrant, because a log handler may read a setting during the first read.
+        self.lock = threading.RLock()
         self.for_visitor: Mapping[str, Any] = {} if loaded is None else loaded.for_visitor
 
     def get(self) -> Loaded:
         if self.loaded is None:
             with self.lock:  # several threads of one request may get here at once
                 if self.loaded is None:
-                    self.loaded = latest()
+                    self.loaded = in_force()
                     self.for_visitor = self.loaded.for_visitor
         return self.loaded
 
@@ -49,27 +50,28 @@ def current() -> Loaded:
     pinned_here = pin.get()
     if pinned_here is not None:
         return pinned_here.get()
-    loaded = state.loaded
+    loaded = state.in_force
     if (
         loaded is not None
         and time.monotonic() < loaded.refresher.fresh_until
         and loaded.words[TOKEN] == loaded.token
     ):
         return loaded
-    return latest()
+    return in_force()
 
 
 @contextmanager
-def pinned(*, newest: bool = False) -> Iterator[Loaded]:
+def pinned(*, newest: bool = False, as_stored: bool = False) -> Iterator[Loaded]:
     """Let every read in the block see one version, in this thread or asynchronous task.
 
-    If a version is already pinned, it is kept, unless `newest` is true.
+    If a version is already pinned, it is kept, unless `newest` is true. `as_stored` pins the newest
+    version too, but without the overdue changes that reads may get ahead of the log.
     """
     outer_pin = pin.get()
-    if outer_pin is not None and not newest:
+    if outer_pin is not None and not (newest or as_stored):
         yield outer_pin.get()
         return
-    loaded = latest()
+    loaded = latest() if as_stored else in_force()
     token = pin.set(Pin(loaded))
     try:
         yield loaded

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import math
 import threading
+import time
 from collections.abc import Iterable, Iterator, Sequence, Sized
 from contextlib import contextmanager
 from itertools import chain
@@ -33,6 +34,9 @@ MAX_ROWS = 64
 
 MAX_CHARACTERS = 512 * 1024
 """The maximum size of the strings in an INSERT of several rows. MySQL limits a statement's size."""
+
+GRACE_SECONDS = 3.0
+"""A scheduled change is overdue after this time. A healthy site has applied it by then."""
 
 
 class _SharedCursor(threading.local):
@@ -165,6 +169,7 @@ class Identity(NamedTuple):
     incarnation: str = ""
     version: int = 0
     values_hash: int = 0
+    has_schedule: bool = False
 
 
 class PollResult(NamedTuple):
@@ -178,14 +183,23 @@ class PollResult(NamedTuple):
 
 _NODE = 'FROM "raft_config_node"'  # it has one row at most
 _VERSION = f'SELECT "last_applied" {_NODE}'
+_NEXT_DUE = f"""(
+    SELECT MIN("apply_at") FROM "raft_config_scheduledchange"
+    WHERE NOT EXISTS (SELECT 1 FROM "raft_config_storedvalue" WHERE "name" = '{SEAL}')
+)"""  # noqa: S608 - our own names
 _POLL = f"""
-    SELECT "incarnation", "last_applied", "values_hash", (
-        SELECT MIN("apply_at") FROM "raft_config_scheduledchange"
-        WHERE NOT EXISTS (SELECT 1 FROM "raft_config_storedvalue" WHERE "name" = %(seal)s)
-    ), EXISTS (SELECT 1 FROM "raft_config_storedvalue" WHERE "name" = %(rollouts)s) {_NODE}
+    SELECT "incarnation", "last_applied", "values_hash", {_NEXT_DUE},
+    EXISTS (SELECT 1 FROM "raft_config_storedvalue" WHERE "name" = %(rollouts)s) {_NODE}
 """  # noqa: S608 - our own names
-_VALUES = 'SELECT "name", "text", "index", 0 FROM "raft_config_storedvalue"'
-_WITH_NODE = f"""UNION ALL SELECT '', "incarnation", "last_applied", "values_hash" {_NODE}"""
+_VALUES = 'SELECT "name", "text", "index", 0, NULL FROM "raft_config_storedvalue"'
+_WITH_NODE = f"""
+    UNION ALL SELECT '', "incarnation", "last_applied", "values_hash", {_NEXT_DUE} {_NODE}
+"""
+_SCHEDULE = f"""
+    SELECT "last_applied", "schedule_id", "apply_at", "values", "expires_at", "guard", "interrupts",
+        "changed_at", "user", "origin", "node", "comment"
+    {_NODE} LEFT JOIN "raft_config_scheduledchange" ON "origin" <> 'part'
+"""
 
 
 def _reader(alias: str) -> Vendor:
@@ -203,12 +217,12 @@ def stored_version(alias: str) -> int:
 def poll_node(alias: str) -> PollResult:
     """The node's identity and its next timed work, in one query."""
     with _reader(alias).untraced() as vendor:
-        rows = vendor.select(_POLL, {"seal": SEAL, "rollouts": ROLLOUTS})
+        rows = vendor.select(_POLL, {"rollouts": ROLLOUTS})
     if not rows:
         return PollResult()
     incarnation, version, values_hash, work_at, has_rollout = rows[0]
     return PollResult(
-        identity=Identity(incarnation, version, values_hash),
+        identity=Identity(incarnation, version, values_hash, work_at is not None),
         work_at=math.inf if work_at is None else work_at,
         has_rollout=bool(has_rollout),
     )
@@ -226,9 +240,29 @@ def stored_settings(
     rows = _reader(alias).select(f"{_VALUES} {where} {_WITH_NODE}", wanted or None)
     identity = Identity()
     values = {}
-    for name, text, index, values_hash in rows:
+    for name, text, index, values_hash, next_due in rows:
         if not name:  # the node's row
-            identity = Identity(text, index, int(values_hash))
+            identity = Identity(text, index, int(values_hash), next_due is not None)
         elif not is_internal(name):
             values[name] = Value(text, index)
     return identity, values
+
+
+class Schedule(NamedTuple):
+    """The scheduled changes, not decoded: a process needs them only if they become overdue."""
+
+    rows: Sequence[Row] = ()
+    """Each has `rows.SCHEDULE_COLUMNS`."""
+    due_at: float = math.inf
+
+    @property
+    def is_overdue(self) -> bool:
+        return bool(self.rows) and self.due_at <= time.time() - GRACE_SECONDS
+
+
+def stored_schedule(alias: str) -> tuple[int, Schedule]:
+    """Return last_applied, and the schedule at that index, without the parts of large changes."""
+    found = _reader(alias).select(_SCHEDULE)
+    rows = [row[1:] for row in found if row[1] is not None]
+    due_at = min((apply_at for _id, apply_at, *_rest in rows), default=math.inf)
+    return (found[0][0] if found else 0), Schedule(rows, due_at)

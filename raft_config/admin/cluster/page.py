@@ -26,6 +26,7 @@ from ..base import PageAdmin
 from ..change_preview import plain_text
 from ..csrf import accepts_continuation
 from ..index import CLUSTER_PAGE_NAME
+from ..overdue import overdue_note
 from ..problems import PageError, PageProblem
 from ..times import moment
 from . import charts, event_text, headlines
@@ -60,6 +61,7 @@ class ClusterPages(PageAdmin):
     def live_fragment(self, request: HttpRequest) -> HttpResponseBase:
         """The part of the page that refreshes itself."""
         context = {"opts": self.opts, **self._context(request)}
+        context["overdue"] = overdue_note(request.user)
         headers = {"Cache-Control": "no-store"}
         return TemplateResponse(
             request, "raft_config/admin/_cluster.html", context, headers=headers

@@ -51,7 +51,7 @@ def _unused(terminal: Terminal, options: Namespace) -> Exit:
             hints.append({"place": place, "problem": problem})
 
     removable = [name for name, setting in declared().items() if not setting.permanent]
-    with one_version() as loaded:
+    with one_version(as_stored=True) as loaded:
         ages = dict(_flag_ages(loaded))
         named |= {use.segment for use in segment_uses(loaded.stored)}
     unnamed = [name for name in removable if name not in named]

@@ -15,7 +15,11 @@ from ...cluster.report.observation import MemberOverview
 from ...cluster.report.overview import ClusterOverview, Health
 from ...cluster.report.status import is_single_site
 from ...exceptions import noop
+from ...live.cache import in_force
+from ...live.value_set import Loaded
+from ...schema.formatting import json_value
 from ..cli.command import TerminalCommand
+from ..cli.diffs import present_line
 from ..cli.terminal import Exit, Terminal
 
 WATCH_SECONDS: Final = 1.0
@@ -39,7 +43,9 @@ class Command(TerminalCommand):
     def run(self, terminal: Terminal, options: Namespace) -> Exit:
         while True:
             cluster = overview.read(patient=True)
-            terminal.answer(as_data(cluster), as_lines(cluster))
+            loaded = in_force()
+            data = {**as_data(cluster), "overdue_values": _overdue_values(loaded)}
+            terminal.answer(data, as_lines(cluster) + _overdue_lines(loaded))
             if not options.watch:
                 break
             terminal.out.flush()  # otherwise a pipe would buffer the output for minutes
@@ -100,6 +106,27 @@ def as_lines(cluster: ClusterOverview) -> list[str]:
     lines = [f"{role} {cluster.headline}", log, ROW.format(*heading)]
     lines += [_row(member, cluster.leader_id) for member in cluster.nodes]
     return lines + warnings
+
+
+def _overdue_names(loaded: Loaded) -> list[str]:
+    """The settings in which this node follows its schedule by itself."""
+    return [name for name in loaded.declared if name in loaded.foreseen]
+
+
+def _overdue_values(loaded: Loaded) -> dict[str, Any]:
+    values = {}
+    for name in _overdue_names(loaded):
+        value = loaded.conditional.get(name, loaded.values[name])
+        values[name] = json_value(loaded.declared[name], value)
+    return values
+
+
+def _overdue_lines(loaded: Loaded) -> list[str]:
+    lines = [f"  {present_line(name, loaded)}" for name in _overdue_names(loaded)]
+    if not lines:
+        return []
+    heading = _("This node follows the schedule by itself. Its visitors get:")
+    return [f"! {heading}", *lines]
 
 
 def _row(node: MemberOverview, leader_id: str | None) -> str:

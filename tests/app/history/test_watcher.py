@@ -146,7 +146,7 @@ def test_change_that_could_not_be_loaded_is_announced_with_the_next_one(signals,
     watcher.listen()
     with monkeypatch.context() as patch:
         broken = replace(cache.latest(), is_complete=False)
-        patch.setattr("raft_config.history.watcher.latest", lambda: broken)
+        patch.setattr("raft_config.history.watcher.in_force", lambda: broken)
         config.set("LIMIT", 20)
     assert signals == []
     config.set("QUIET", 3)

@@ -61,7 +61,7 @@ def test_reason_says_why_the_rules_do_not_apply(ada):
 
 def test_reason_says_if_the_default_is_only_a_stand_in():
     not_loaded = replace(latest(), is_complete=False)
-    with mock.patch("raft_config.live.pins.latest", return_value=not_loaded):
+    with mock.patch("raft_config.live.pins.in_force", return_value=not_loaded):
         assert "cannot be loaded from the database" in config.explain("TAGS").reason
 
 

@@ -9,7 +9,7 @@ from django.utils.translation import gettext as _
 
 from ....checks.old_values import IMPORTED, is_same_value
 from ....conf import get_config
-from ....live import config
+from ....live.pins import pinned
 from ....live.setting_state import state_in
 from ....models import Change, StoredValue
 from ....schema import SchemaError, declared
@@ -18,7 +18,7 @@ from ....schema import SchemaError, declared
 def differing_names(old_values: Mapping[str, Any]) -> list[str]:
     """The settings that are known to have another value here, apart from their rules."""
     names = []
-    with config.pinned() as loaded:
+    with pinned(as_stored=True) as loaded:
         for name, old_value in old_values.items():
             if isinstance(old_value, SchemaError) or name in loaded.unreadable:
                 continue

@@ -13,7 +13,7 @@ from django.utils.translation import gettext as _
 from ....conf import given_keys
 from ....conf.translation import localized_message
 from ....exceptions import noop
-from ....live import config
+from ....live.pins import pinned
 from ....live.value_set import Loaded
 from ....schema import Conditional, SchemaError, Setting, declared
 from ....schema.declarations import equals_default
@@ -58,7 +58,7 @@ def copy_values(
     `refusal` replaces the advice for values that cannot be copied.
     """
     catch_up(terminal, options)
-    with config.pinned() as loaded:
+    with pinned(as_stored=True) as loaded:
         present = dict(loaded.values)
         if has_rules:
             present |= {**loaded.conditional, **loaded.off}

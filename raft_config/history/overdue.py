@@ -1,0 +1,200 @@
+"""Lets reads follow the stored schedule while no leader applies it.
+
+Only a leader applies a scheduled change. A node that is cut off, has lost its majority or cannot
+write to its database would miss the start of a sale, and keep an offer that has expired. So its
+processes *foresee* the overdue changes: they read the values that `forecast` gives. Nothing is
+stored, and changes are still planned with `cache.latest`.
+
+A change stays foreseen until it leaves this node's schedule, even if a leader is back before that.
+Otherwise the old value would return for a moment. If the change was cancelled elsewhere, the
+foreseen value was wrong, and ends when the cancellation arrives. On a single site, a change also
+stops being foreseen once the database has worked for a while: this process's clock may be fast.
+
+A roll-out is not started, because its guard could not take it back without a leader.
+"""
+
+from __future__ import annotations
+
+import logging
+import math
+import time
+from contextvars import ContextVar
+from dataclasses import replace
+from functools import partial
+from typing import Final, NamedTuple
+from weakref import WeakKeyDictionary
+
+from ..conf import get_config
+from ..core.step_context import longest_silence
+from ..live.cache import with_foreseen
+from ..live.value_set import Loaded
+from ..node.leader_contact import Contact, contact_of
+from ..node.node import get_node
+from ..process.poller import is_polling
+from ..process.refresher import POLL_SECONDS, Refresher
+from ..schema import present_names
+from ..state_machine import Origin, Scheduled, Value, is_internal
+from ..state_machine.schedule import is_end
+from ..storage.queries import GRACE_SECONDS
+from ..storage.rows import scheduled_from_row
+from .forecast import forecast
+
+logger = logging.getLogger("raft_config")
+
+RECOVERY_SECONDS: Final = 10.0
+"""How long a single site may need to apply its overdue changes, once its database works again."""
+
+
+class Reach(NamedTuple):
+    """Which changes a process foresees. It is set whenever the node is found without a leader."""
+
+    until: float = 0.0
+    """The changes that were due by this time are foreseen."""
+    version: int = 0
+    """Those that were scheduled after this index are not: the node is catching up, and the next
+    entry may cancel them."""
+
+
+class Foresight(NamedTuple):
+    """The values that result from `base` and the changes within a reach."""
+
+    base: Loaded
+    reach: Reach
+    next_at: float
+    """When the first change beyond the reach is due."""
+    values: Loaded
+
+    def holds_for(self, loaded: Loaded, reach: Reach) -> bool:
+        is_same_schedule = loaded is self.base and reach.version == self.reach.version
+        return is_same_schedule and self.reach.until <= reach.until < self.next_at
+
+
+class Outlook:
+    """What a process has foreseen. Any thread may use it.
+
+    Each field is replaced as a whole. There is no lock, which a fork or a log handler could block.
+    """
+
+    def __init__(self) -> None:
+        self._reach = Reach()
+        self._foresight: Foresight | None = None
+        self._unsure_at_version: int | None = None
+        # These times are on the monotonic clock.
+        self._unsure_since = 0.0
+        self._extended_at = 0.0
+        self._check_at = 0.0
+        self._clock_settles_at = 0.0
+
+    def values_for(self, loaded: Loaded) -> Loaded:
+        is_nested = is_polling.get() or _is_looking.get()
+        is_check_due = time.monotonic() >= self._check_at and not is_nested
+        if is_check_due and self._is_clock_settled(loaded.refresher):
+            self._update_reach(_look_for_leader(loaded), loaded.version)
+        reach = self._reach
+        if reach.until > time.time():  # the clock was set back
+            reach = self._reach = Reach()
+        before = self._foresight
+        if before is not None and before.holds_for(loaded, reach):
+            return before.values
+        foresight = self._foresight = _foresee(loaded, reach)
+        logged = before.values.foreseen if before else {}
+        if names := foresight.values.foreseen.keys() - logged.keys():
+            logger.warning(
+                "No leader has applied the scheduled change of %s. This process follows the "
+                "stored schedule meanwhile. Run `manage.py raft_doctor`.",
+                ", ".join(sorted(names)),
+            )
+        return foresight.values
+
+    def _is_clock_settled(self, refresher: Refresher) -> bool:
+        """False soon after the clock was set: until the next heartbeat, that looks like silence."""
+        offset = time.time() - time.monotonic()
+        if abs(offset - refresher.clock_offset) > GRACE_SECONDS:
+            self._clock_settles_at = time.monotonic() + longest_silence(get_config().timing)
+            refresher.clock_offset = offset
+        return time.monotonic() >= self._clock_settles_at
+
+    def _update_reach(self, contact: Contact, version: int) -> None:
+        now = time.monotonic()
+        has_recovered = contact is Contact.ALONE and now > self._extended_at + RECOVERY_SECONDS
+        if self._is_without_leader(contact, version):
+            self._extended_at = now
+            self._reach = Reach(time.time() - GRACE_SECONDS, version)
+        elif has_recovered or contact is Contact.WRONG_CLOCK:
+            self._reach = Reach()
+        self._check_at = now + POLL_SECONDS
+
+    def _is_without_leader(self, contact: Contact, version: int) -> bool:
+        """A process that is unsure waits a few seconds for a leader, or for an entry to arrive."""
+        if contact not in (Contact.NONE, Contact.UNSURE):
+            self._unsure_at_version = None
+            return False
+        if self._unsure_at_version == version:
+            return time.monotonic() >= self._unsure_since + GRACE_SECONDS
+        if contact is Contact.UNSURE:
+            self._unsure_since = time.monotonic()
+            self._unsure_at_version = version
+        return contact is Contact.NONE
+
+
+_outlooks: Final[WeakKeyDictionary[Refresher, Outlook]] = WeakKeyDictionary()
+_is_looking: Final = ContextVar("raft_config_is_looking_for_leader", default=False)
+"""A log handler or a query wrapper may read a setting during that query."""
+
+
+def with_overdue_changes(loaded: Loaded) -> Loaded:
+    """Return the values for reads, given that `loaded` has an overdue change."""
+    outlook = _outlooks.get(loaded.refresher) or _outlooks.setdefault(loaded.refresher, Outlook())
+    return outlook.values_for(loaded)
+
+
+def _look_for_leader(loaded: Loaded) -> Contact:
+    refresher = loaded.refresher
+    if refresher.problem is not None:  # one slow answer is not an outage
+        return Contact.NONE if refresher.age_seconds > GRACE_SECONDS else Contact.UNSURE
+    token = _is_looking.set(True)
+    try:
+        return refresher.query(partial(contact_of, get_node()))
+    except Exception as error:  # noqa: BLE001 - a read that has values must not fail
+        logger.debug("It is unknown whether this node has a leader: %s", error)
+        return Contact.UNSURE
+    finally:
+        _is_looking.reset(token)
+
+
+def _foresee(loaded: Loaded, reach: Reach) -> Foresight:
+    """Apply the changes within reach to a copy of the values.
+
+    Each is applied as if on time, which is what a leader beyond a broken line has done.
+    """
+    if reach.until < loaded.schedule.due_at:
+        return Foresight(loaded, reach, loaded.schedule.due_at, loaded)
+    schedule = map(scheduled_from_row, loaded.schedule.rows)
+    rows = [row for row in schedule if _is_followed(row, reach)]
+    present = present_names()
+    stored = dict(loaded.stored)
+    notes = {}
+    next_at = math.inf
+    for event in forecast(loaded.stored, rows, now=0.0):
+        if event.scheduled.apply_at > reach.until:
+            next_at = event.scheduled.apply_at
+            break
+        origin = Origin.EXPIRY if event.is_end else Origin.SCHEDULE
+        for name, (old, new) in event.texts.items():
+            if new == old or is_internal(name):
+                continue
+            notes[present.get(name, name)] = replace(event.scheduled.note, origin=origin.value)
+            if new is None:
+                del stored[name]
+            else:
+                stored[name] = Value(new, loaded.version)
+    values = with_foreseen(loaded, stored, notes) if notes else loaded
+    return Foresight(loaded, reach, next_at, values)
+
+
+def _is_followed(row: Scheduled, reach: Reach) -> bool:
+    # An end that arrives while the node catches up may belong to a change that was foreseen.
+    if is_end(row):
+        return True
+    # A request for approval and the start of a roll-out each have an internal record.
+    return row.schedule_id <= reach.version and not any(map(is_internal, row.values))

@@ -1,0 +1,61 @@
+"""Whether a node can count on a leader to apply its schedule, judged by its own database alone."""
+
+from __future__ import annotations
+
+from enum import Enum, auto
+
+from ..core.state import NodeState
+from ..core.step_context import allowed_silence, last_contact_time
+from ..exceptions import ClockSkewError
+from ..storage.queries import GRACE_SECONDS, vendor_of
+from .journal import REPEATED_SECONDS
+from .node import Node
+
+
+class Contact(Enum):
+    LEADER = auto()
+    """A leader was heard in time."""
+    ALONE = auto()
+    """The node needs no other, and its database works."""
+    NONE = auto()
+    """The node has looked for a leader in vain, or cannot store an entry."""
+    UNSURE = auto()
+    """No leader was heard lately, but the node may not have looked for one, as after a start."""
+    WRONG_CLOCK = auto()
+    """Messages are refused because of their time, so nothing can be said to be due."""
+
+
+def contact_of(node: Node) -> Contact:
+    """This only reads. Raises the errors of the database."""
+    state = node.storage.load()
+    if state is None:
+        return Contact.UNSURE
+    if state.is_only_voter:
+        return Contact.NONE if _refuses_writes(node) else Contact.ALONE
+    now = node.clock()
+    contact_at = last_contact_time(state, now)
+    if contact_at and abs(now - contact_at) <= allowed_silence(state, node.config.timing, now):
+        return Contact.LEADER
+    since = now - 2 * REPEATED_SECONDS
+    if node.journal.tables.subjects_since("refused", since, ClockSkewError.__name__):
+        return Contact.WRONG_CLOCK
+    if _has_looked_in_vain(node, state) or _refuses_writes(node):
+        return Contact.NONE
+    return Contact.UNSURE
+
+
+def _has_looked_in_vain(node: Node, state: NodeState) -> bool:
+    if node.due_in(state) < -GRACE_SECONDS:
+        return False  # the node has been off, so what its journal says may be long past
+    event = node.journal.tables.latest_event("no leader", "leader")
+    if event is None or event.kind != "no leader":
+        return False
+    return event.at <= node.clock() - GRACE_SECONDS
+
+
+def _refuses_writes(node: Node) -> bool:
+    vendor = vendor_of(node.config.database)
+    if vendor.is_file:
+        return node.storage.write_fault() is not None
+    # A read waits for this answer, and a whole inspection of a server takes several round trips.
+    return node.storage.writes.fault() is not None or vendor.is_read_only()
