@@ -16,8 +16,7 @@ import pytest
 from django.apps import apps
 from django.contrib.auth.models import Permission, User
 from django.core.management import call_command
-from django.db import OperationalError, connection
-from django.test.utils import CaptureQueriesContext
+from django.db import OperationalError
 
 from raft_config import config, proposals, rollouts
 from raft_config.conf import get_config
@@ -39,7 +38,7 @@ from raft_config.storage.local.version_file import FAILED
 from raft_config.writing.building.command_builder import Author
 from raft_config.writing.planning.plan import ChangePlan
 
-from ...support.single_node import let_a_second_pass
+from ...support.single_node import let_a_second_pass, stop_periodic_check
 
 pytestmark = pytest.mark.django_db(transaction=True)
 
@@ -511,11 +510,19 @@ def test_healthy_site_says_nothing_of_it(admin_client):
 def test_schedule_costs_one_query_for_each_load_and_only_if_there_is_one():
     def count_queries_of_load():
         cache.state.forget()
-        with CaptureQueriesContext(connection) as queries:
+        with patch.object(queries, "stored_schedule", wraps=queries.stored_schedule) as query:
             assert config.FEE == 1
-        return len(queries)
+        return query.call_count
 
     config.FEE = 1
-    without_schedule = count_queries_of_load()
+    assert count_queries_of_load() == 0
     config.set("ON_SALE", True, apply_at=at(0))
-    assert count_queries_of_load() == without_schedule + 1
+    assert count_queries_of_load() == 1
+
+
+def test_read_takes_no_notice_of_a_change_that_is_not_due():
+    config.set("FEE", 200, apply_at=at(0))
+    assert config.FEE == 150
+    stop_periodic_check()
+    with patch("raft_config.live.pins.in_force", side_effect=AssertionError):
+        assert config.FEE == 150

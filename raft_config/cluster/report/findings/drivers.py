@@ -55,8 +55,9 @@ CHANGE_OVERDUE: Final = error(
     noop("A scheduled change is overdue: it was due %(seconds)d s ago."),
     noop("It is applied as soon as settings can be changed again. See the other findings."),
 )
-"""The old value is still in force. If that cannot wait, change the setting by hand. Do not schedule
-it again: it is still stored.
+"""If the node has no leader or cannot write, it follows its schedule by itself, and `raft_status`
+shows what visitors get. Otherwise the old value is still in force. Do not schedule the change
+again: it is still stored.
 """
 OVERDUE_WITHOUT_DRIVER: Final = noop(
     "No driver is running: start `raft_node` on node %(node)s, or `raft_tick`, or its Celery "
