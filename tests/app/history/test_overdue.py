@@ -33,6 +33,7 @@ from raft_config.permissions import create_group_permissions, group_codename
 from raft_config.process.refresher import refresher_of
 from raft_config.schema import Conditional, Setting
 from raft_config.signals import config_changed
+from raft_config.state_machine import Command, FireSchedule
 from raft_config.storage import queries
 from raft_config.storage.local.version_file import FAILED
 from raft_config.writing.building.command_builder import Author
@@ -224,6 +225,7 @@ def test_read_only_database_is_noticed_without_a_write(go_to):
 def test_one_failed_poll_is_not_an_outage(go_to):
     config.set("ON_SALE", True, apply_at=at(0))
     go_to(1, can_write=True)
+    assert config.ON_SALE is False
     with failing_database():
         assert latest().refresher.problem is not None
         assert config.ON_SALE is False
@@ -254,6 +256,29 @@ def test_old_value_does_not_return_with_the_leader(go_to):
     go_to(3)
     with follower(silent_seconds=0):
         assert (config.ON_SALE, config.FEE) == (True, 150)
+
+
+def test_change_that_arrives_while_the_node_catches_up_is_not_foreseen(go_to, monkeypatch):
+    config.set("ON_SALE", True, apply_at=at(0))
+    monkeypatch.setattr(get_node(), "propose_due_changes", lambda _state: None)
+    go_to(5)
+    assert config.ON_SALE is True
+    command = Command("late", {"FEE": SETTINGS["FEE"].encode(200)}, apply_at=at(1).timestamp())
+    get_node().store(command, 5)
+    with follower(silent_seconds=0):
+        assert len(latest().schedule.rows) == 2
+        assert (config.ON_SALE, config.FEE) == (True, 150)
+
+
+def test_expired_value_does_not_return_while_the_node_catches_up(go_to, monkeypatch):
+    schedule_id = config.set("FEE", 50, apply_at=at(0), expires_at=at(2))
+    monkeypatch.setattr(get_node(), "propose_due_changes", lambda _state: None)
+    go_to(5)
+    assert config.FEE == 150
+    get_node().store(FireSchedule.of(schedule_id, at(0).timestamp()), 5)
+    with follower(silent_seconds=0):
+        assert latest().values["FEE"] == 50
+        assert config.FEE == 150
 
 
 def test_node_that_has_never_caught_up_foresees_nothing(go_to):

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import os
 import signal
+import subprocess
+import sys
 import time
 
 import pytest
@@ -11,6 +14,7 @@ from benchmarks.nodes import running, wait_for
 from raft_config import config
 from raft_config._time import utc_datetime_at
 
+from ...support.releases import ROOT
 from .databases import check_invariants
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long]
@@ -24,6 +28,16 @@ def schedule_sale(start):
     apply_at = utc_datetime_at(start)
     expires_at = utc_datetime_at(start + SALE_SECONDS)
     config.set("SHOP_NAME", "Sale", apply_at=apply_at, expires_at=expires_at)
+
+
+def status_of(nodes, node_id):
+    """What `raft_status` prints. Its process is new, so it has not seen the outage begin."""
+    environment = {**os.environ, **nodes.cluster.environment(nodes.cluster.node(node_id))}
+    command = [sys.executable, "-m", "django", "raft_status"]
+    ended = subprocess.run(  # noqa: S603 - our own command line
+        command, cwd=ROOT, env=environment, capture_output=True, text=True, timeout=60, check=False
+    )
+    return ended.stdout + ended.stderr
 
 
 def signal_nodes(nodes, node_ids, number):
@@ -52,6 +66,7 @@ def test_node_without_a_majority_starts_and_ends_a_sale(was_leader):
             wait_for(lambda: agent.ask()["value"] == "Shop")
             assert time.time() >= start + SALE_SECONDS
             assert agent.ask()["applied"] == before["applied"]
+            assert "Its visitors get:\n  SHOP_NAME = Shop\n" in status_of(nodes, alone)
         finally:
             signal_nodes(nodes, others, signal.SIGCONT)
         wait_for(lambda: agent.ask()["applied"] > before["applied"] and nodes.are_level())
