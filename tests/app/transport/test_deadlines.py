@@ -6,7 +6,8 @@ from types import SimpleNamespace
 import pytest
 
 from raft_config.exceptions import UnavailableError
-from raft_config.state_machine import Command, MachineCommand, encode_command
+from raft_config.state_machine import Command, MachineCommand, Rewrite, encode_command
+from raft_config.state_machine.rewriting import text_key
 from raft_config.transport import deadlines
 from raft_config.transport.client import HttpTransport
 
@@ -60,9 +61,11 @@ def forward(sites, command, timeout=TIMEOUT):
     [
         Command("late", {"LIMIT": OTHER}),
         Command("late", reset=("LIMIT",)),
+        Command("late", switch={"LIMIT": True}),
+        Rewrite("late", {text_key("LIMIT", REAL): OTHER}),
         MachineCommand("late", "stock", "{}"),
     ],
-    ids=["value", "reset", "state machine"],
+    ids=["value", "reset", "switch", "rewrite", "state machine"],
 )
 def test_late_change_of_any_kind_is_not_stored(grown, network, command):
     last_index = grown.running["a"].state.last_log_index
