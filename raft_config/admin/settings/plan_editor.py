@@ -25,6 +25,7 @@ from ...writing.planning.schedule_changes import (
     typed_reason,
 )
 from ..base import PageAdmin
+from ..change_preview import ChangePreview
 from ..changes import short_labels
 from ..forms.condition_field import IF, row_numbers
 from ..forms.conditions import ConditionsForm
@@ -87,6 +88,13 @@ class ScheduledChangeEditor(Editor):
         if self.row is None:
             return self._show_as_new_change()
         return self._show_conflict_with(self.row)
+
+    def _save_or_ask(self, preview: ChangePreview, request_id: str) -> HttpResponseBase:
+        """A scheduled change keeps its id when it follows an edit of the rules, or a rename."""
+        rewritten = self.form.changed_since_shown(self.form.plan().names)
+        if self.row and rewritten:
+            return self._conflict(rewritten)
+        return super()._save_or_ask(preview, request_id)
 
     def _show_conflict_with(self, row: Scheduled) -> HttpResponseBase:
         """Ask about the edited values. Untouched fields follow the current scheduled change."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from raft_config import Setting, config, history
+from raft_config import Conditional, Setting, config, history
 from raft_config.history.timeline_text import MAX_SPANS
 from raft_config.proposals import edit_schedule
 
@@ -42,6 +42,22 @@ def test_second_editor_keeps_the_new_reason_unless_they_typed_their_own(editor, 
 
     assert "Its reason is now “Summer sale”." in text_of(again)
     assert [row.note.comment for row in history.scheduled()] == [reason]
+
+
+def test_open_form_does_not_drop_a_rule_that_the_change_has_followed_since(editor):
+    def scheduled_rules():
+        return dict(history.timeline("LIMIT").spans[-1].state.cases)
+
+    config.LIMIT = Conditional(10, {"staff": 1})
+    schedule_id = config.set("LIMIT", 20, apply_at=at(1))
+    page = editor.get(f"{SCHEDULES}{schedule_id}/edit/")
+    config.LIMIT = Conditional(10, {"staff": 1, "language is de": 2})
+
+    conflict = editor.send_again(page, 409, **{"then-0": "3"})
+    assert scheduled_rules() == {"staff": 1, "language is de": 2}
+
+    editor.send_again(conflict, choice__LIMIT="mine")
+    assert scheduled_rules() == {"staff": 3}
 
 
 def test_scheduled_reset_shows_the_default_and_can_be_given_rules(editor):
