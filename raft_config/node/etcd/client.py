@@ -14,6 +14,7 @@ from __future__ import annotations
 import base64
 import json
 import math
+import re
 import time
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
@@ -38,6 +39,9 @@ from ...exceptions import (
 )
 from ...process.threads import run_in_thread
 from ...transport import sessions
+
+OLDEST_VERSION: Final = (3, 4, 17)
+"""Before it, the gateway fails on an answer of more than 4 MB."""
 
 MAX_SHOWN: Final = 200
 STREAMED_BYTES: Final = 64 * 1024
@@ -89,6 +93,7 @@ class EtcdClient:
         self.options = options
         self.timeout_seconds = timeout_seconds
         self._token = ""
+        self._is_supported = False
         self._preferred = 0
         self._answered_at = -math.inf
         self._session = session or sessions.default_session()
@@ -169,6 +174,20 @@ class EtcdClient:
         except _PermissionDeniedError:
             return {}
 
+    def require_supported_version(self) -> None:
+        """Raise PeerRejectedError if etcd is too old, or as `request`. One success is enough."""
+        if self._is_supported:
+            return
+        try:
+            status = self.request("maintenance/status", {})
+        except _PermissionDeniedError:  # only much later releases refuse this
+            status = {}
+        except PeerUnavailableError as error:  # this is a read, so nothing can have been stored
+            raise UnavailableError(error.sentence, **error.facts) from error
+        if error_of_version := version_error(self.endpoint, status):
+            raise error_of_version
+        self._is_supported = True
+
     def watch(self, key: str) -> Iterator[None]:
         """Yield at once, and then each time that the key may have changed.
 
@@ -241,6 +260,23 @@ class EtcdClient:
         return self._token
 
 
+def version_error(endpoint: str, status: Answer) -> PeerRejectedError | None:
+    """Return an error if the member with this status is too old, else None."""
+    version = status.get("version", "")
+    numbers = tuple(int(number) for number in re.findall(r"\d+", version))
+    if not numbers or numbers >= OLDEST_VERSION:
+        return None
+    return PeerRejectedError(
+        noop(
+            "etcd at %(endpoint)s has version %(version)s, whose gateway cannot return a large "
+            "backlog of changes. Upgrade it to %(oldest)s or later."
+        ),
+        endpoint=endpoint,
+        version=version,
+        oldest=".".join(map(str, OLDEST_VERSION)),
+    )
+
+
 def _all_unreached(problems: Iterable[PeerUnavailableError]) -> bool:
     """Whether it is certain that none of these endpoints received the request."""
     return all(isinstance(problem, PeerUnreachableError) for problem in problems)
@@ -254,6 +290,8 @@ def _answer(endpoint: str, status: int, body: bytes) -> Answer:
         content = {}
     if status == HTTPStatus.OK and content.keys() & ETCD_RESPONSE_KEYS:
         return content
+    if isinstance(content.get("error"), dict):  # that of a stream, such as `lease/keepalive`
+        content = content["error"]
     code = content.get("code")
     message = content.get("message") or ascii(body[:MAX_SHOWN].decode(errors="replace"))
     if code == UNAUTHENTICATED or message in OLD_TOKENS:

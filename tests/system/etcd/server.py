@@ -26,6 +26,11 @@ needs_etcd = pytest.mark.skipif(
 )
 
 
+def old_etcd_folder():
+    """The folder of the last etcd that is too old. .ci/more installs it."""
+    return os.environ.get("RAFT_CONFIG_TEST_OLD_ETCD") or pytest.skip("needs etcd 3.4.16")
+
+
 class Etcd:
     """One member; what it stores stays when it is killed."""
 
@@ -66,6 +71,25 @@ class Etcd:
     def kill(self):
         self.process.kill()
         self.process.wait()
+
+    def ctl(self, *words):
+        """Run etcdctl. Debian: apt-get install etcd-client."""
+        command = ["etcdctl", f"--endpoints={self.url}", *words]
+        ended = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)  # noqa: S603
+        assert ended.returncode == 0, ended.stderr
+
+    def lose_data(self):
+        """Kill it, and delete what it has stored."""
+        self.kill()
+        shutil.rmtree(self.folder / "etcd")
+
+    def restore(self, backup):
+        """Start again from a file of `etcdctl snapshot save`."""
+        self.lose_data()
+        url = f"http://{HOST}:{self.peer_port}"
+        member = (f"--initial-cluster=default={url}", f"--initial-advertise-peer-urls={url}")
+        self.ctl("snapshot", "restore", str(backup), f"--data-dir={self.folder}/etcd", *member)
+        self.start()
 
     def request(self, path, content):
         """Past the client that is tested."""

@@ -135,6 +135,14 @@ def refusal(status, code, message):
     return plain(status, json.dumps(body).encode())
 
 
+def test_login_is_renewed_when_a_stream_refuses_the_token(client):
+    old = plain(401, b'{"error": {"code": 16, "message": "etcdserver: invalid auth token"}}')
+    token = plain(200, json.dumps({**ANSWER, "token": "t"}).encode())
+    with serving(in_turn(token, old, token, GOOD)) as server:
+        calling = client(server.url, user="raft", password="for a test")
+        assert calling.request("lease/keepalive", {}) == ANSWER
+
+
 def test_learner_among_the_endpoints_is_skipped(client):
     learner = refusal(400, 9, "etcdserver: rpc not supported for learner")
     with serving(learner) as one, serving(GOOD) as other:
@@ -198,7 +206,7 @@ def test_page_has_its_own_tail_although_another_thread_remembers_an_older_one(cl
         b"g",
     ]
     ranges = [{"kvs": [{"key": encoded(b"key"), "value": encoded(value)}]} for value in values]
-    no_entries = {}
-    responses = [{"response_range": pairs} for pairs in (*ranges, no_entries)]
+    no_nodes_ahead = no_entries = {}
+    responses = [{"response_range": pairs} for pairs in (*ranges, no_nodes_ahead, no_entries)]
     with serving(plain(200, json.dumps({**ANSWER, "responses": responses}).encode())) as server:
         assert OvertakenLog(client(server.url), "/p").read(8).tail == 7

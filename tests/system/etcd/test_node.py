@@ -40,7 +40,7 @@ class OtherNode:
 
     def write(self, *commands):
         while (index := self.log.append(commands, self.generation)) is None:
-            pass
+            assert not self.log.nodes_ahead()
         return index
 
 
@@ -272,6 +272,7 @@ def test_etcd_that_lost_entries_is_not_followed(etcd_node, other):
     other.log._txn([], restored)
     with pytest.raises(PeerRejectedError, match="has lost entries"):
         etcd_node.pull()
+    other.log.delete_ahead("a")  # an earlier release ignores it
     other.write(put("LIMIT", text(7)))  # now it has as many again
     with pytest.raises(PeerRejectedError, match="has lost entries"):
         etcd_node.pull()
@@ -291,7 +292,7 @@ def test_log_of_another_life_is_not_followed_and_not_written_to(etcd_node, other
     other.log._txn([], [other.log._delete("", "~")])
     with pytest.raises(UnavailableError, match="etcd has no settings"):
         etcd_node.pull()
-    stranger = etcd_log.LogIdentity("another", 1)
+    stranger = etcd_log.LogIdentity("another", 1, source="another/cluster")
     assert other.log.create(stranger, b"{}")
     with pytest.raises(PeerRejectedError, match="not those that this node follows"):
         etcd_node.pull()
@@ -311,7 +312,7 @@ def test_linearizable_read_is_none_of_a_log_that_this_node_does_not_follow(etcd_
     with pytest.raises(PeerRejectedError, match="has lost entries"):
         config.read("LIMIT", consistency="linearizable")
     other.log._txn([], [other.log._delete("", "~")])
-    assert other.log.create(etcd_log.LogIdentity("another", 1), b"{}")
+    assert other.log.create(etcd_log.LogIdentity("another", 1, source="another/cluster"), b"{}")
     with pytest.raises(PeerRejectedError, match="not those that this node follows"):
         config.read("LIMIT", consistency="linearizable")
 
