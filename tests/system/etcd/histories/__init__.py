@@ -1,0 +1,1 @@
+"""Random histories of three nodes beside a real etcd: see README.md."""
