@@ -14,11 +14,13 @@ from __future__ import annotations
 
 import datetime as dt
 import json
+from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from decimal import Decimal
 from enum import EnumMeta
 from functools import cache, reduce
+from itertools import chain
 from operator import getitem
 from typing import Any
 
@@ -45,7 +47,7 @@ class Shape:
 
     items: Items | None = None
     """The type of a single value."""
-    by_key: Mapping[str, Shape] = field(default_factory=dict)
+    by_key: Mapping[str, Shape | None] = field(default_factory=dict)
     """In a dict: the keys of the default."""
     other_keys: Shape | None = None
     """In a dict: all other keys."""
@@ -143,18 +145,39 @@ def declared_shape(value_type: Any) -> Shape | None:
 def inferred_shape(default: Any) -> Shape | None:
     """The places at which the default has types that JSON lacks; None if there are none."""
     if isinstance(default, dict):
-        shapes = {plain_value(key): inferred_shape(inner) for key, inner in default.items()}
-        by_key = {key: shape for key, shape in shapes.items() if shape}
-        return Shape(by_key=by_key, other_keys=_common([*shapes.values()])) if by_key else None
+        return _shape_of_dicts([default])
     if isinstance(default, list | tuple):
-        each = _common([inferred_shape(item) for item in default])
+        each = _shape_of_all(default)
         return Shape(each=each) if each else None
     kind = PYTHON_TYPES.get(type(default))
     return Shape(Items(kind)) if kind in ITEM_KINDS else None
 
 
-def _common(shapes: Sequence[Shape | None]) -> Shape | None:
-    are_alike = shapes and all(shape == shapes[0] for shape in shapes)
+def _shape_of_dicts(dicts: Sequence[Mapping[Any, Any]]) -> Shape | None:
+    """One shape for all of them, although some may lack a key, or leave it empty."""
+    values_by_key: dict[Any, list[Any]] = defaultdict(list)
+    for each in dicts:
+        for key, value in each.items():
+            values = values_by_key[plain_value(key)]
+            if not _is_empty(value):
+                values.append(value)
+    by_key = {key: _shape_of_all(values) for key, values in values_by_key.items()}
+    if not any(by_key.values()):
+        return None
+    all_values = list(chain.from_iterable(values_by_key.values()))
+    return Shape(by_key=by_key, other_keys=_shape_of_all(all_values))
+
+
+def _is_empty(value: object) -> bool:
+    """Whether the value says nothing of a type. A free plan has the price 0 among Decimals."""
+    return value is None or (type(value) in (int, list, dict) and not value)
+
+
+def _shape_of_all(values: Sequence[Any]) -> Shape | None:
+    if all(isinstance(value, dict) for value in values):
+        return _shape_of_dicts(values)
+    shapes = [inferred_shape(value) for value in values]
+    are_alike = all(shape == shapes[0] for shape in shapes)
     return shapes[0] if are_alike else None
 
 

@@ -146,3 +146,29 @@ def test_stored_value_that_does_not_fit_does_not_block_a_save_of_its_page(declar
     assert '"stalls": "49.90"' in html.unescape(page)
     admin_client.post(EDITOR, read_form(page) | {"value-LIMIT": "2"})
     assert [change.name for change in history.changes()] == ["LIMIT", "PRICES"]
+
+
+@pytest.mark.parametrize(
+    "other_plan",
+    [{"fee": None}, {"fee": 0}, {}, {"fee": Decimal(1), "setup": Decimal(5)}],
+    ids=["none", "zero", "missing", "further key"],
+)
+def test_key_has_its_type_although_the_plans_of_the_default_differ(other_plan):
+    plans = [{"name": "Other", **other_plan}, {"name": "Pro", "fee": Decimal(9)}]
+    typed = '{"name": "17", "fee": "49.90"}'
+    expected = {"name": "17", "fee": Decimal("49.90")}
+    assert Setting(plans).parse(f"[{typed}]") == [expected]
+    by_name = Setting({plan["name"]: plan for plan in plans})
+    assert by_name.parse(f'{{"new": {typed}}}') == {"new": expected}
+
+
+@pytest.mark.parametrize("nothing", [0, None])
+def test_new_key_has_the_type_of_the_others_although_one_is_empty(nothing):
+    setting = Setting({"other": nothing, "pro": Decimal(9)})
+    value = setting.parse('{"other": 3, "team": "49.90"}')
+    assert repr(value) == repr({"other": 3, "team": Decimal("49.90")})
+
+
+def test_number_beside_a_decimal_in_a_pair_stays_an_int():
+    tiers = Setting([[0, Decimal(9)]])
+    assert repr(tiers.parse("[[10, 8]]")) == "[[10, 8]]"
