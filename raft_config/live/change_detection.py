@@ -31,25 +31,24 @@ class Fingerprint:
     """A record of one object's attributes, for detecting later assignments."""
 
     def __init__(self, watched: object) -> None:
-        self._containers = _live_containers(watched)
-        self._items = self._current_items()
+        self._records = [(container, list(container)) for container in _live_containers(watched)]
 
     def has_changed(self) -> bool:
-        items = self._current_items()
-        return len(items) != len(self._items) or any(map(is_not, items, self._items))
+        """Each read of a setting with rules calls this, so it copies nothing."""
+        try:
+            for container, items in self._records:
+                if len(container) != len(items) or any(map(is_not, container, items)):
+                    return True
+        except RuntimeError:  # another thread has just added an attribute
+            return True
+        return False
 
-    def _current_items(self) -> list[object]:
-        items: list[object] = []
-        for container in self._containers:
-            items += container
-        return items
 
-
-class DeepFingerprint(Fingerprint):
+class DeepFingerprint:
     """A fingerprint of a user and a request, their attributes' contents, and context variables."""
 
     def __init__(self, user: object, request: object) -> None:
-        self._containers = []
+        self._containers: list[Collection[Any]] = []
         for watched in (user, request, *wrapping_api_requests(request)):
             self._containers += _live_containers(watched)
         # Go one level deeper, and watch each object only once.
@@ -61,8 +60,16 @@ class DeepFingerprint(Fingerprint):
             self._containers += _live_containers(item)
         self._items = self._current_items()
 
+    def has_changed(self) -> bool:
+        """There are many containers, so it is faster to compare all their items at once."""
+        items = self._current_items()
+        return len(items) != len(self._items) or any(map(is_not, items, self._items))
+
     def _current_items(self) -> list[object]:
-        return super()._current_items() + project_context_values()
+        items: list[object] = []
+        for container in self._containers:
+            items += container
+        return items + project_context_values()
 
 
 def _with_relations(container: Collection[Any]) -> list[object]:

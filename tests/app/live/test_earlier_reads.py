@@ -15,7 +15,7 @@ from django.utils.functional import SimpleLazyObject
 from rest_framework.decorators import api_view
 
 from raft_config import Conditional, Setting, config
-from raft_config.live.change_detection import MAX_ITEMS, DeepFingerprint
+from raft_config.live.change_detection import MAX_ITEMS, DeepFingerprint, Fingerprint
 from raft_config.live.flags import FlagVisitor, evaluate
 from raft_config.live.visitors import current_visitor
 from raft_config.middleware import settings_for_visitor
@@ -180,4 +180,16 @@ def test_looking_for_changes_evaluates_nothing_and_skips_large_data():
     request.rows.append(1)
     assert not fingerprint.has_changed()
     request.lazy = SimpleLazyObject(pytest.fail)
+    assert fingerprint.has_changed()
+
+
+def test_attribute_that_another_thread_adds_during_a_check_is_a_change(monkeypatch):
+    user = User(username="ada")
+    fingerprint = Fingerprint(user)
+
+    def interrupted_comparison(first, second):
+        user.plan = "gold"
+        return first is not second
+
+    monkeypatch.setattr("raft_config.live.change_detection.is_not", interrupted_comparison)
     assert fingerprint.has_changed()
