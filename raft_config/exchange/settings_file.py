@@ -20,7 +20,7 @@ from django.utils.translation import gettext as _
 
 from ..conf.translation import localized_message
 from ..exceptions import InvalidImportError
-from ..schema import Conditional, SchemaError, Setting, present_names, resolve
+from ..schema import Conditional, SchemaError, Setting, present_names, resolve, shorten
 from ..schema.list_input import from_variable, takes_items
 from ..schema.lists import in_quotes_if_needed, is_json
 from ..schema.stored_values import marked_as_stored
@@ -200,15 +200,36 @@ def syntax_error(form: str, line: int, column: int, problem: str | None) -> Inva
     return InvalidImportError(text % facts)
 
 
+def require_strict_json(content: object) -> None:
+    """Raise InvalidImportError for a value such as NaN, with the name of its setting."""
+    try:
+        require_json(content)
+    except SchemaError as error:
+        problems = _problems_by_name(content) or _("the file %s") % localized_message(error)
+        raise InvalidImportError(problems) from error
+
+
+def _problems_by_name(content: object) -> dict[str, str]:
+    """The first entry that is not strict JSON, in an export or an object of names and values."""
+    entries = content.get("settings", content) if isinstance(content, dict) else None
+    if not isinstance(entries, dict):
+        return {}
+    for name, value in entries.items():
+        if not (isinstance(name, str) and name.isprintable()):
+            continue
+        try:
+            require_json(value)
+        except SchemaError as error:
+            return {shorten(name, 100): localized_message(error)}
+    return {}
+
+
 def settings_in(content: object) -> SettingsFile:
     """Read the settings from parsed JSON: an export, an object of names and values, or a dump.
 
     Raises InvalidImportError.
     """
-    try:
-        require_json(content)
-    except SchemaError as error:
-        raise InvalidImportError(_("the file %s") % localized_message(error)) from error
+    require_strict_json(content)
     if isinstance(content, list) and content and all(map(_is_dumped_row, content)):
         return _read_dump(content)
     if not isinstance(content, dict) or not content:
