@@ -158,7 +158,9 @@ def test_secret_is_read_with_the_same_keys_or_set_again(nodes: Cluster) -> None:
     assert piped(nodes, "first", *words)[0] == 0
     await_stored(nodes, **stored(nodes))
     deploy(nodes, "c", another_key)
-    assert read(nodes, "CARD_KEY", on="c") == ""
+    value_of = f"{read.__module__}.value_of"
+    answer = nodes.agents["c"].ask(call=value_of, arguments={"name": "CARD_KEY"})
+    assert answer["error"].startswith("UnavailableError: CARD_KEY cannot be read")
     assert "is encrypted with a key that is not among" in nodes.events("c")
     see(nodes, "a", "other-keys", "node c")
     see(nodes, "a", "key-missing", "Node c")
