@@ -16,14 +16,14 @@ SETTLE_SECONDS = 60.0
 """Longer than a node stays ready without etcd."""
 WITH_FILES_EVERY = 7
 
-WEIGHTS = {"write": 30, "poll": 10, "check": 8}
+WEIGHTS = {"write": 30, "poll": 10, "check": 8, "lose_recent_changes": 0}
 """How often a step is chosen. Each other step has the weight 1."""
 THEMES = (
     {"dump": 6, "restore": 12, "replace": 5, "stop": 3},
-    {"restore_etcd": 16, "back_up_etcd": 3, "write": 50, "check": 6},
+    {"restore_etcd": 6, "back_up_etcd": 3, "lose_recent_changes": 15, "check": 15},
     {"wipe_etcd": 10, "replace": 10, "stop": 3, "write": 15},
     {"move_to_raft": 15, "move_to_etcd": 10, "follow": 5, "check": 15},
-    {"bring_back": 10, "follow": 15, "restore_etcd": 4, "stop": 3},
+    {"bring_back": 10, "follow": 15, "lose_recent_changes": 8, "stop": 3},
 )
 """Each history favours some steps. With equal weights, few would reach any one fault."""
 
@@ -90,6 +90,8 @@ class History:
         if not self.node_on_raft:  # a node on Raft cannot notice what happens in etcd
             steps += [(self.bring_back, node), (self.move_to_raft, node)]
             steps += [(self.back_up_etcd, None), (self.restore_etcd, None), (self.wipe_etcd, None)]
+        if node.is_running and not self.node_on_raft:
+            steps.append((self.lose_recent_changes, node))
         weights = self.weights if node.is_running else self.weights | {"start": 40}
         return self.random.choices(steps, [weights.get(step.__name__, 1) for step, _ in steps])[0]
 
@@ -154,6 +156,17 @@ class History:
     def wipe_etcd(self):
         self.etcd.wipe()
         self.is_emptied = True
+
+    def lose_recent_changes(self, node):
+        """etcd loses what `node` has just done, and a node gives those indexes to new changes."""
+        backup = self.etcd.back_up()
+        for step in self.random.choices([self.write, self.poll], k=3):
+            self.take(step, node)
+        self.etcd.restore(backup)
+        self.is_emptied = False
+        other = self.random.choice(self.running)
+        for _ in range(self.random.randint(1, 4)):
+            self.take(self.write, other)
 
     # -- what an operator does, also on the wrong node
 
