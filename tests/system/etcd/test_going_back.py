@@ -227,6 +227,16 @@ def test_refilled_etcd_that_lacks_a_change_is_not_followed(node, values):
     assert config.LIMIT == 30
 
 
+def test_log_whose_entry_at_our_last_index_was_no_request_is_not_followed(node):
+    """On Raft, each leader begins with an entry that has no command."""
+    restore(node.etcd, 2)
+    generation = generations.next_generation(node.state.configuration.generation)
+    data = snapshot_of(node.etcd)
+    wipe(node.etcd)
+    node.etcd.create(LogIdentity(generation, 4, "raft-config/other", 3), data)
+    assert "has changes that the settings in etcd lack" in refusal_of("--to", "etcd", "--yes")[0]
+
+
 def test_node_that_has_missed_two_repairs_follows(node):
     OtherNode(node).write(change(7))
     refill(node, repairs=2)
