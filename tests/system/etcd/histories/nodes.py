@@ -84,6 +84,12 @@ def move(engine):
     return json.loads(output.getvalue())["step"]
 
 
+def confirm_new_place(node_id):
+    words = ("--moved", "--confirm", f"moved {node_id}")
+    with suppress(CommandError):  # a database that was never used has no place
+        call_command("raft_recover", *words, stdout=io.StringIO(), stderr=io.StringIO())
+
+
 def observe():
     freshness, readiness = health.examine()
     try:
@@ -171,9 +177,12 @@ class Node:
         self.worker = None
 
     def move(self, engine):
+        return self._run_command(move, engine)
+
+    def _run_command(self, function, *arguments):
         command = self._new_process()
         try:
-            return command.call(move, engine)
+            return command.call(function, *arguments)
         finally:
             command.kill()
 
@@ -183,14 +192,18 @@ class Node:
         shutil.rmtree(self._folder, ignore_errors=True)
         self._folder.mkdir()
         shutil.copy(self._empty_database, self._database)
+        self._is_dump_of_other_machine = True
 
     def dump(self):
         _copy_database(self._database, self._dump)
+        self._is_dump_of_other_machine = False
 
     def restore(self):
         """Restore only the database. The files beside it stay."""
         self.stop()
         _copy_database(self._dump, self._database)
+        if self._is_dump_of_other_machine:  # the node cannot tell it from a copy for another site
+            self._run_command(confirm_new_place, self.node_id)
 
     def changes(self):
         """The values in its history. Each change of a history sets a number of its own."""

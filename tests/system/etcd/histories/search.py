@@ -158,7 +158,7 @@ class History:
         self.is_emptied = True
 
     def lose_recent_changes(self, node):
-        """etcd loses what `node` has just done, and a node gives those indexes to new changes."""
+        """Restore etcd to before the latest steps of `node`, and let a node write on."""
         backup = self.etcd.back_up()
         for step in self.random.choices([self.write, self.poll], k=3):
             self.take(step, node)
