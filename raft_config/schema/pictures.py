@@ -64,7 +64,8 @@ def is_whole_picture(content: bytes) -> bool:
 
 
 def _has_valid_end(content: bytes, content_type: str) -> bool:
-    # Pillow alone is not enough: many projects tell it to accept truncated files.
+    # Pillow alone is not enough. It is optional, it loads only the first frame of an animation,
+    # and it accepts truncated files in a project that sets `LOAD_TRUNCATED_IMAGES`.
     match content_type:
         case "image/png":
             return b"IEND" in content

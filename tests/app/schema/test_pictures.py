@@ -7,7 +7,7 @@ from io import BytesIO
 import pytest
 from django.core.exceptions import ValidationError
 from django.core.files.base import ContentFile
-from PIL import Image, PngImagePlugin
+from PIL import Image, ImageFile, PngImagePlugin
 
 from raft_config.schema import Setting, pictures
 
@@ -44,6 +44,17 @@ def test_avif_is_accepted_by_a_pillow_that_cannot_decode_it(monkeypatch):
     monkeypatch.setattr(Image, "registered_extensions", lambda: {".png": "PNG"})
     content = AVIF + b"\0\0\0\x0emdatpixels"
     assert uploaded(content) == content
+
+
+@pytest.mark.parametrize("form", ["PNG", "JPEG", "GIF"])
+def test_half_a_picture_is_refused_although_pillow_is_told_to_load_it(form, monkeypatch):
+    monkeypatch.setattr(ImageFile, "LOAD_TRUNCATED_IMAGES", True)
+    file = BytesIO()
+    Image.radial_gradient("L").save(file, form)
+    half = file.getvalue()[: file.tell() // 2]
+    Image.open(BytesIO(half)).load()
+    with pytest.raises(ValidationError, match="incomplete"):
+        uploaded(half)
 
 
 def png(**texts):
