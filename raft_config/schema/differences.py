@@ -3,17 +3,17 @@
 from __future__ import annotations
 
 import json
-import math
 import re
 from collections.abc import Callable, Iterator
 from difflib import SequenceMatcher
-from itertools import groupby
+from itertools import groupby, pairwise
 from typing import Any, Final, NamedTuple
 
 from django.utils.html import format_html
 from django.utils.safestring import SafeString
 from django.utils.translation import gettext as _
 
+from .list_changes import ListChange, common_ends
 from .strict_json import is_same_value
 
 Splitter = Callable[[str], list[str]]
@@ -127,20 +127,14 @@ def _by_key(old: dict[str, Any], new: dict[str, Any], prefix: str = "") -> Itera
 
 
 def _by_word(before: list[str], after: list[str], *, has_items: bool) -> list[Part]:
-    limit = min(len(before), len(after))
-    prefix_length = 0
-    while prefix_length < limit and before[prefix_length] == after[prefix_length]:
-        prefix_length += 1
-    limit -= prefix_length
-    suffix_length = 0
-    while suffix_length < limit and before[-1 - suffix_length] == after[-1 - suffix_length]:
-        suffix_length += 1
+    prefix_length, suffix_length = common_ends(before, after)
     old_middle = before[prefix_length : len(before) - suffix_length]
     new_middle = after[prefix_length : len(after) - suffix_length]
     parts = [Part(SAME, "".join(before[:prefix_length]))]
     is_long = len(old_middle) + len(new_middle) > MAX_WORDS
     if is_long and has_items:
-        for kind, run in groupby(_by_item(old_middle, new_middle), lambda part: part.kind):
+        pieces = (part for part in _by_item(old_middle, new_middle) if part.text)
+        for kind, run in groupby(pieces, lambda part: part.kind):
             parts.append(Part(kind, "".join(part.text for part in run)))
     elif is_long:
         parts += [Part(OLD, "".join(old_middle)), Part(NEW, "".join(new_middle))]
@@ -163,31 +157,23 @@ def _by_word(before: list[str], after: list[str], *, has_items: bool) -> list[Pa
 
 
 def _by_item(before: list[str], after: list[str]) -> Iterator[Part]:
-    """Compare two long lists in one pass, where SequenceMatcher would take quadratic time."""
-    old_places = _places_of_items(before)
-    new_places = _places_of_items(after)
-    old = new = 0
-    while old < len(before) and new < len(after):
-        if before[old] == after[new]:
-            yield Part(SAME, before[old])
-            old += 1
-            new += 1
-        # Of the two, mark the one that comes later in the other list, or is missing there.
-        elif _distance(before[old], new_places, new) >= _distance(after[new], old_places, old):
-            yield Part(OLD, before[old])
-            old += 1
-        else:
-            yield Part(NEW, after[new])
-            new += 1
-    yield Part(OLD, "".join(before[old:]))
-    yield Part(NEW, "".join(after[new:]))
+    """Compare two long lists, for which SequenceMatcher would take quadratic time."""
+    change = ListChange(_keys_of(before), _keys_of(after))
+    old_start = new_start = 0
+    for old_place, new_place in change.unmoved_places:
+        yield Part(OLD, "".join(before[old_start:old_place]))
+        yield Part(NEW, "".join(after[new_start:new_place]))
+        yield Part(SAME, after[new_place])
+        old_start = old_place + 1
+        new_start = new_place + 1
+    yield Part(OLD, "".join(before[old_start:]))
+    yield Part(NEW, "".join(after[new_start:]))
 
 
-def _places_of_items(pieces: list[str]) -> dict[str, int]:
-    """Separators are left out, because they stand everywhere."""
-    return {piece: place for place, piece in enumerate(pieces) if piece.strip(", \n")}
-
-
-def _distance(piece: str, places: dict[str, int], start: int) -> float:
-    place = places.get(piece, -1)
-    return place - start if place >= start else math.inf
+def _keys_of(pieces: list[str]) -> list[tuple[str, str]]:
+    """Separators all look alike, so each is identified by the piece before it."""
+    keys = []
+    for previous, piece in pairwise(["", *pieces]):
+        is_separator = not piece.strip(", \n")
+        keys.append((previous if is_separator else "", piece))
+    return keys

@@ -32,8 +32,7 @@ class ListChange:
         if not (is_flat(old) and is_flat(new)):  # True == 1, and a dict cannot be in a set
             self._old_keys = list(map(repr, old))
             self._new_keys = list(map(repr, new))
-        start = _common_length(self._old_keys, self._new_keys)
-        end = _common_length(self._old_keys[start:][::-1], self._new_keys[start:][::-1])
+        start, end = common_ends(self._old_keys, self._new_keys)
         self._old_middle = range(start, len(old) - end)
         self._new_middle = range(start, len(new) - end)
 
@@ -81,8 +80,17 @@ class ListChange:
 
         Without duplicates, these are as few as possible.
         """
-        unmoved = _longest_rising(list(self._origins.values()))
-        return [place for place, origin in self._origins.items() if origin not in unmoved]
+        return [place for place, origin in self._origins.items() if origin not in self._unmoved]
+
+    @property
+    def unmoved_places(self) -> list[tuple[int, int]]:
+        """The old and the new index of each item that stays, and is not among `moved_places`."""
+        places = [(place, place) for place in range(self._old_middle.start)]
+        places += [(old, new) for new, old in self._origins.items() if old in self._unmoved]
+        old_end = range(self._old_middle.stop, len(self.old))
+        new_end = range(self._new_middle.stop, len(self.new))
+        places += zip(old_end, new_end, strict=True)
+        return places
 
     def applied_to(self, items: Sequence[Any]) -> list[Any]:
         """Add and remove the same members in another version. New ones go to its end."""
@@ -102,6 +110,11 @@ class ListChange:
             if candidates := old_places.get(self._new_keys[place]):
                 origins[place] = candidates.pop()
         return origins
+
+    @cached_property
+    def _unmoved(self) -> set[int]:
+        """The old indexes of the items in the middle part that keep their order."""
+        return _longest_rising(list(self._origins.values()))
 
     @cached_property
     def _deleted_places(self) -> list[int]:
@@ -128,6 +141,13 @@ class ListChange:
 def _among(keys: Iterable[Hashable], others: Sequence[Hashable]) -> set[Hashable]:
     wanted = set(keys)
     return wanted.intersection(others) if wanted else wanted
+
+
+def common_ends(first: Sequence[Hashable], second: Sequence[Hashable]) -> tuple[int, int]:
+    """How many items both have in common at the beginning, and how many of the rest at the end."""
+    start = _common_length(first, second)
+    end = _common_length(first[start:][::-1], second[start:][::-1])
+    return start, end
 
 
 def _common_length(first: Sequence[Hashable], second: Sequence[Hashable]) -> int:
