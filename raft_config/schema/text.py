@@ -142,7 +142,10 @@ def parse_datetime(text: str, zone: dt.tzinfo | None = None) -> dt.datetime:
 
 
 def parse_duration(text: str) -> dt.timedelta:
-    """Seconds, `hours:minutes:seconds`, `5m` and `1h30m`, or ISO 8601."""
+    """Seconds, `hours:minutes:seconds`, `5m` and `1h30m`, or ISO 8601.
+
+    Django's parser alone is not enough: it knows no units, and reads `1:30` as 90 seconds.
+    """
     text = text.strip()
     if meanings := _two_durations(text):
         raise _ambiguous(text, *meanings)
