@@ -22,13 +22,13 @@ from ..schema.wording import isolated
 from ..state_machine import Value
 from ..writing.forecasting.consequences import OVERLAP_WARNINGS, Consequence, ConsequenceKind
 from ..writing.forecasting.differences import Difference
+from ..writing.forecasting.timing import NewValue, timing_in_words
 from ..writing.forecasting.trial import Clash, Present
 from ..writing.planning.plan import ChangePlan
 from ..writing.planning.schedule_changes import Replacement
 from .fingerprints import fingerprint_of_effects
 from .forms.why_and_when import Period
 from .switched_off import with_missed_changes
-from .timing import timing_in_words
 from .value_steps import ValueStep, coming_step, size_of
 from .wording import BRIEF, MAX_NAMED, WORDING
 
@@ -139,13 +139,26 @@ class EffectsInWords:
         sentences = []
         if self.switched_off:
             sentences.append(_("The switch-off lasts until somebody presses “Resume”."))
-        if timing := timing_in_words(self.consequences, len(self.texts)):
+        if timing := timing_in_words(self._new_values, len(self.texts), BRIEF, with_return=True):
             sentences.append(timing)
         for consequence in self.consequences:
             lists_steps = consequence.then is not None  # the setting's page shows them
             if consequence.kind is ConsequenceKind.ROLLOUT and not lists_steps:
                 sentences.append(consequence.text)
         return " ".join(sentences)
+
+    @property
+    def _new_values(self) -> list[NewValue]:
+        """The new values of the settings that have something in the schedule."""
+        kinds = {consequence.kind for consequence in self.consequences}
+        values = []
+        for consequence in self.consequences:
+            if consequence.timeline is None or consequence.new_span is None:
+                continue
+            if consequence.new_span.state.is_off and ConsequenceKind.PERIOD not in kinds:
+                continue  # a temporary value's end would be mistaken for that of the switch-off
+            values.append(NewValue(consequence.new_span, consequence.timeline))
+        return values
 
     @property
     def dependents(self) -> list[str]:

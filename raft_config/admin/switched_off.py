@@ -15,7 +15,6 @@ from ..history.forecast import Span, Timeline
 from ..live.setting_state import SettingState
 from ..schema import label_of
 from ..writing.forecasting.consequences import Consequence, ConsequenceKind
-from .times import period_in_words
 from .wording import BRIEF, MAX_NAMED
 
 
@@ -43,7 +42,7 @@ def missed_in_words(missed: Sequence[Span]) -> str:
             text = _("%(value)s from %(start)s until %(end)s")
         else:
             text = _("%(value)s from %(start)s")
-        times = period_in_words(span.start, span.until)
+        times = BRIEF.period(span.start, span.until)
         parts.append(text % {"value": BRIEF.quoted(span.state, beside=previous), **times})
         previous = span.state
     if more := len(missed[MAX_NAMED:]):

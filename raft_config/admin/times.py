@@ -53,13 +53,13 @@ def _time_of_day(at: datetime) -> str:
     return clock(at.time().replace(second=0, microsecond=0))
 
 
-def period_in_words(start: float | None, end: float | None) -> dict[str, str]:
-    """The `start` and `end` placeholders of a sentence. A day that they share is named once."""
+def end_in_words(start: float, end: float) -> str:
+    """The end of a period. Its day is left out if the start has named it."""
     starts_at = moment(start)
     ends_at = moment(end)
     if starts_at and ends_at and starts_at.date() == ends_at.date():
-        return {"start": with_weekday(starts_at), "end": _time_of_day(ends_at)}
-    return {"start": with_weekday(starts_at), "end": with_weekday(ends_at)}
+        return _time_of_day(ends_at)
+    return with_weekday(ends_at)
 
 
 def with_zone(at: float | None) -> str:

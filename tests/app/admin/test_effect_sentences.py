@@ -101,7 +101,7 @@ def test_only_a_change_within_the_period_is_said_to_interrupt_it():
 
 def test_value_that_is_cut_short_is_not_said_to_be_in_force():
     config.set("LIMIT", 50, apply_at=at(7))
-    assert sentence(5, 9, LIMIT=20) == "Scheduled from today 05:00 until today 09:00."
+    assert sentence(5, 9, LIMIT=20) == "Scheduled from today 05:00 until 09:00."
 
 
 def test_value_of_a_switched_off_setting_is_not_said_to_be_in_force():

@@ -243,7 +243,7 @@ def test_sentence_says_once_what_several_settings_share():
 def test_sentence_promises_no_return_if_one_of_the_settings_has_none():
     config.set("FEE", 7, apply_at=at(3))
     sentence = in_words(temporary(50, 2, 4, FEE=6)).sentence()
-    assert sentence == "Scheduled from today 02:00 until today 04:00."
+    assert sentence == "Scheduled from today 02:00 until 04:00."
 
 
 def test_sentence_of_a_permanent_change_has_only_its_start():
@@ -255,7 +255,7 @@ def test_sentence_does_not_say_in_force_while_the_setting_is_switched_off():
     config.KEY = Conditional(10, {"staff": 1})
     config.switch_off("KEY")
     sentence = in_words(temporary(20, 1, 9)).sentence()
-    assert sentence == "Scheduled from today 01:00 until today 09:00."
+    assert sentence == "Scheduled from today 01:00 until 09:00."
 
 
 def test_sentence_names_a_rollout_that_returns_without_its_rules():

@@ -11,7 +11,8 @@ from django.utils.safestring import SafeString
 
 from raft_config import Setting, config
 from raft_config.admin.settings.rollout_section import timeline_steps
-from raft_config.admin.times import period_in_words, with_weekday
+from raft_config.admin.times import with_weekday
+from raft_config.admin.wording import WORDING
 from raft_config.approvals import requests, without_approval
 from raft_config.templatetags.raft_config import raft_dates
 from raft_config.writing.admitting.gate import WITHOUT_APPROVAL
@@ -46,7 +47,7 @@ def test_weekday_is_in_the_language_of_the_reader_and_only_beside_a_date():
 
 def test_both_ends_of_a_period_and_the_steps_of_a_rollout_have_their_weekday():
     start = FRIDAY.timestamp()
-    period = period_in_words(start, start + 2 * 24 * 3600)
+    period = WORDING.period(start, start + 2 * 24 * 3600)
     assert [text.split()[0] for text in period.values()] == ["Friday", "Sunday"]
     assert timeline_steps([], start)[0].begins.startswith("Friday")
 

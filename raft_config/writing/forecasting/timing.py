@@ -2,23 +2,24 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
+from typing import Final
 
 from django.utils.translation import gettext as _
 from django.utils.translation import ngettext
 
-from ..history.forecast import Span, Timeline
-from ..history.timeline_text import requested_period_in_words
-from ..live.setting_state import SettingState
-from ..schema import labels_of
-from ..writing.forecasting.consequences import Consequence, ConsequenceKind
-from .times import period_in_words
-from .wording import BRIEF, MAX_NAMED
+from ...history.forecast import Span, Timeline
+from ...history.timeline_text import Wording, requested_period_in_words
+from ...live.setting_state import SettingState
+from ...schema import labels_of
+
+_MAX_NAMED: Final = 3
+"""The most settings that one sentence names."""
 
 
 @dataclass(frozen=True, slots=True)
-class _NewValue:
+class NewValue:
     """The value that a change gives one setting, within that setting's timeline."""
 
     span: Span
@@ -47,11 +48,12 @@ class _NewValue:
 
     @property
     def is_interrupted(self) -> bool:
-        """Whether another scheduled change starts before this temporary value ends."""
+        """Whether another scheduled change sets another value before this temporary one ends."""
         if self.end is None:
             return False
         start = self.start or 0
-        return any(start < (other.start or 0) < self.end for other in self.timeline.plans)
+        within = (other for other in self.timeline.plans if start < (other.start or 0) < self.end)
+        return any(not other.state.has_value_of(self.span.state) for other in within)
 
     @property
     def returning_state(self) -> SettingState | None:
@@ -62,55 +64,58 @@ class _NewValue:
         return None
 
 
-def timing_in_words(consequences: Sequence[Consequence], setting_count: int) -> str:
-    """When the new values apply; "" for a permanent change that applies at once."""
-    has_period = any(consequence.kind is ConsequenceKind.PERIOD for consequence in consequences)
-    by_period: dict[tuple[float | None, float | None], list[_NewValue]] = {}
-    for consequence in consequences:
-        if consequence.timeline is None or consequence.new_span is None:
-            continue
-        if consequence.new_span.state.is_off and not has_period:
-            continue  # the end of a temporary value would be mistaken for the end of the switch-off
-        value = _NewValue(consequence.new_span, consequence.timeline)
+def timing_in_words(
+    values: Iterable[NewValue], setting_count: int, wording: Wording, *, with_return: bool
+) -> str:
+    """When the new values apply; "" for a permanent change that applies at once.
+
+    `setting_count` is the number of settings in the change. With `with_return`, the text also says
+    what comes back after a temporary value.
+    """
+    by_period: dict[tuple[float | None, float | None], list[NewValue]] = {}
+    for value in values:
         if value.start or value.end:
             by_period.setdefault((value.start, value.end), []).append(value)
 
     sentences = []
-    for values in by_period.values():
-        sentence = _shared_period(values)
-        if len(values) < setting_count:
-            labels = labels_of((value.timeline.name for value in values), MAX_NAMED)
-            sentence = f"{labels}: {sentence}"
+    for group in by_period.values():
+        sentence = _shared_period(group, wording, with_return=with_return)
+        if len(group) < setting_count:
+            names = (value.timeline.name for value in group)
+            sentence = f"{labels_of(names, _MAX_NAMED, wording.name)}: {sentence}"
         sentences.append(sentence)
     return " ".join(sentences)
 
 
-def _shared_period(values: Sequence[_NewValue]) -> str:
+def _shared_period(values: Sequence[NewValue], wording: Wording, *, with_return: bool) -> str:
     """Describe values that have the same start and the same end."""
     first = values[0]
     if not all(value.holds for value in values):  # a warning says what visitors will not get
-        return requested_period_in_words(first.start, first.end, BRIEF)
+        return requested_period_in_words(first.start, first.end, wording)
+    in_force = _in_force(first, wording)
     if any(value.is_interrupted for value in values):
-        return _in_force(first) + " " + _("Another scheduled change interrupts that.")
+        return in_force + " " + _("Another scheduled change interrupts that.")
+    if not with_return:
+        return in_force
     if len(values) == 1 and first.returning_state:
-        returning = BRIEF.in_sentence(first.returning_state, beside=first.span.state)
-        return _in_force(first) + " " + _("Then back to %(value)s.") % {"value": returning}
+        returning = wording.in_sentence(first.returning_state, beside=first.span.state)
+        return in_force + " " + _("Then back to %(value)s.") % {"value": returning}
     if all(value.returning_state for value in values):
-        return _change_and_go_back(first, len(values))
-    return _in_force(first)
+        return _change_and_go_back(first, len(values), wording)
+    return in_force
 
 
-def _in_force(value: _NewValue) -> str:
+def _in_force(value: NewValue, wording: Wording) -> str:
     if not value.end:
         text = _("In force from %(start)s.")
     elif value.start:
         text = _("In force from %(start)s until %(end)s.")
     else:
         text = _("In force at once, until %(end)s.")
-    return text % period_in_words(value.start, value.end)
+    return text % wording.period(value.start, value.end)
 
 
-def _change_and_go_back(value: _NewValue, count: int) -> str:
+def _change_and_go_back(value: NewValue, count: int, wording: Wording) -> str:
     if value.start:
         text = ngettext(
             "%(count)d setting changes from %(start)s until %(end)s, and then goes back.",
@@ -123,4 +128,4 @@ def _change_and_go_back(value: _NewValue, count: int) -> str:
             "%(count)d settings change until %(end)s, and then go back.",
             count,
         )
-    return text % {"count": count, **period_in_words(value.start, value.end)}
+    return text % {"count": count, **wording.period(value.start, value.end)}
