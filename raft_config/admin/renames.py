@@ -22,7 +22,7 @@ from django.utils.translation import gettext as _
 
 from .. import permissions
 from ..schema import label_of
-from ..writing.forecasting.missing_names import names_by_setting, quoted_names
+from ..writing.checking.missing_names import names_by_setting, quoted_names
 
 _LOST: Final = "_raft_config_lost_names"
 """The attribute of the request that collects names, so that a bulk action gets one warning."""

@@ -3,7 +3,8 @@
 Every interface calls `answering.outcomes.write`, which takes a change through these folders:
 
     planning/     describe the change: new values, an undo, an edit of the schedule
-    forecasting/  try it on a copy, to find its consequences and likely mistakes
+    forecasting/  try it on a copy, to find its consequences
+    checking/     warn of likely mistakes in its rules, names and secrets
     building/     validate and encode the values, add author and comment
     admitting/    a change that needs an approval becomes a request
     sending/      send it to the leader, and wait until this node has applied it

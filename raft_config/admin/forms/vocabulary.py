@@ -20,7 +20,7 @@ from ...schema.conditions.operators import (
     Family,
     operators_of,
 )
-from ...writing.forecasting.advice import attributes, visible_segments
+from ...writing.checking.advice import attributes, visible_segments
 
 
 def vocabulary(request: HttpRequest) -> dict[str, Any]:

@@ -28,7 +28,7 @@ from ...schema.formatting import counted
 from ...schema.list_changes import ListChange
 from ...schema.list_phrases import difference_in_words
 from ...state_machine import ChangeRequest, Value
-from ...writing.forecasting.missing_names import missing_names
+from ...writing.checking.missing_names import missing_names
 from ..bylines import Byline, author_of, author_of_change
 from ..long_lists import MAX_WHOLE
 from ..problems import not_found

@@ -21,7 +21,7 @@ from ...schema.conditions.phrases import phrase
 from ...schema.formatting import duration_in_words
 from ...state_machine import Origin, Record
 from ...storage.tallies import Point
-from ...writing.forecasting.rule_warnings import shares_removed_by_guard, who_keeps_new_value
+from ...writing.checking.rule_warnings import shares_removed_by_guard, who_keeps_new_value
 from ..bylines import author_of
 from ..forms.rollouts import ActionForm, StartForm
 from ..times import in_words, moment, with_weekday

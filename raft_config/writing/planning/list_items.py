@@ -21,7 +21,7 @@ from ...schema.conditions.segments import NamedList
 from ...schema.strict_json import is_flat, plain_value
 from ..answering.options import Options
 from ..building.command_builder import Author, changeable_setting, require_room
-from ..forecasting.accounts import existing_names
+from ..checking.accounts import existing_names
 from .flag_lists import checked_attribute, plan_flag_edit
 from .list_edits import ListEdit, edit_from_python, refuse_if_not_lasting
 from .plan import ChangePlan, plan_fields

@@ -25,7 +25,7 @@ from ...schema.strict_json import ROLLOUT, StoredCondition, parse_cases, parse_j
 from ...state_machine import Origin, Rewrite, State, has_conditions, is_internal, text_key
 from ...storage.state_machine import DatabaseMachine
 from ..building.command_builder import Author
-from ..forecasting.missing_names import names_by_setting
+from ..checking.missing_names import names_by_setting
 from .maintenance import Rewriting
 
 logger = logging.getLogger("raft_config")

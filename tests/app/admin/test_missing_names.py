@@ -4,7 +4,7 @@ from django.apps import apps
 from django.contrib.auth.models import Group, User
 
 from raft_config import Conditional, config
-from raft_config.writing.forecasting.missing_names import missing_names
+from raft_config.writing.checking.missing_names import missing_names
 from tests.app.cli.conftest import run
 
 from .conftest import EDIT, LIST

@@ -6,7 +6,7 @@ import pytest
 
 from raft_config import Conditional, Setting, config
 from raft_config.live.explanation import described_visitor
-from raft_config.writing.forecasting.advice import warnings_about
+from raft_config.writing.checking.advice import warnings_about
 
 
 @pytest.fixture(autouse=True)

@@ -3,7 +3,7 @@
 import pytest
 
 from raft_config import Conditional
-from raft_config.writing.forecasting.advice import warnings_about
+from raft_config.writing.checking.advice import warnings_about
 
 from ...support.entered_names import COMPARISONS, ENTRIES, wrong_results
 

@@ -7,7 +7,7 @@ from django.test.utils import CaptureQueriesContext
 
 from raft_config.live.shown_accounts import Accounts
 from raft_config.live.visible_accounts import limited_to
-from raft_config.writing.forecasting import accounts
+from raft_config.writing.checking import accounts
 
 USERS = [f"user{number}" for number in range(100)]
 

@@ -7,7 +7,7 @@ from django.contrib.auth.models import Group, User
 
 from raft_config import Conditional, Setting, config
 from raft_config.history.states import current_state
-from raft_config.writing.forecasting import accounts
+from raft_config.writing.checking import accounts
 
 from .test_inputs import declare, site, visit  # noqa: F401 - fixtures
 

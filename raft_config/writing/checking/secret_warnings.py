@@ -5,7 +5,6 @@ The value is always stored as it was given: a password may really end with a spa
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
 from django.utils.translation import gettext as _
@@ -13,24 +12,16 @@ from django.utils.translation import gettext as _
 from ...history.timeline_text import Wording
 from ...live.setting_state import state_in
 from ...schema import Conditional, for_everybody
-from .consequences import Consequence, ConsequenceKind
-from .differences import Difference
 
 
-def secret_warnings(
-    secrets: Mapping[str, Any], differences: Iterable[Difference], wording: Wording
-) -> Iterator[Consequence]:
-    """At most one warning for each of `secrets`, which has the new values in plain text."""
-    for name, old_text, _new_text in differences:
-        if name not in secrets:
-            continue
-        text = _text_warning(secrets[name])
-        if _is_empty(secrets[name]):
-            old = state_in(name, old_text)
-            if old.problem or not _is_empty(old.value):
-                text = _("This change empties the secret %s.")
-        if text:
-            yield Consequence(ConsequenceKind.DOUBTFUL_SECRET, name, text % wording.name(name))
+def secret_warning(name: str, secret: Any, old_text: str | None, wording: Wording) -> str:
+    """A warning about the new value `secret`, which is in plain text; "" if there is none."""
+    text = _text_warning(secret)
+    if _is_empty(secret):
+        old = state_in(name, old_text)
+        if old.problem or not _is_empty(old.value):
+            text = _("This change empties the secret %s.")
+    return text % wording.name(name) if text else ""
 
 
 def is_doubtful(secret: Any) -> bool:
