@@ -18,7 +18,7 @@ from ..schema.encryption import token_of
 from ..schema.fields import add_missing_choices
 from ..schema.formatting import plain_in_words
 from ..schema.kinds import BUILTIN, ITEM_KINDS, Encoder, loaded_items
-from ..schema.lists import in_quotes_if_needed
+from ..schema.list_syntax import in_quotes_if_needed
 from ..schema.masking import reveals_unknown
 from ..schema.strict_json import UnreadableValue, parse_cases
 from ..state_machine import has_conditions

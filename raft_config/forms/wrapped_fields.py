@@ -19,9 +19,11 @@ from django.utils.translation import gettext_lazy
 
 from ..conf.translation import localized_message
 from ..schema import SchemaError, Setting, shorten
+from ..schema.item_types import NUMBERS, Items
 from ..schema.kinds import Encoder
 from ..schema.list_input import without_empty_word
-from ..schema.lists import NUMBERS, Items, at_line, is_json
+from ..schema.list_syntax import is_json
+from ..schema.list_text import ListText, at_line
 from ..schema.size import require_room_for_json
 from ..schema.strict_json import parse_json, plain_value
 from ..schema.text import (
@@ -101,6 +103,7 @@ class JSONTextField(WrappedField):
         super().__init__(inner, forms.Textarea(inner.widget.attrs))
         self.setting = setting
         self.items = setting.items
+        self.list_text = ListText(self.items)
         is_simple = bool(self.items.kind) or setting.lacks_item_type
         self.takes_lines = setting.kind_name == "list" and is_simple
         lines = self._lines(value)
@@ -116,7 +119,7 @@ class JSONTextField(WrappedField):
         else:
             self.hint = _hint(self.items)
             self.widget.attrs["data-raft-lines"] = True  # for a pasted column
-            if separators := self.items.ambiguous_separators:
+            if separators := self.list_text.ambiguous_separators:
                 self.widget.attrs["data-raft-separators"] = separators
 
     def show(self, text: str) -> None:
@@ -131,9 +134,9 @@ class JSONTextField(WrappedField):
         """The value with one item per line; None if it would not survive that format."""
         if not self.takes_lines or not isinstance(value, list | tuple | None):
             return None
-        if value and self.setting.checks_items and self.items.need_no_quotes(value):  # for speed
-            return "\n".join(map(str, value))
-        text = self.items.write(value or ())
+        if value and self.setting.checks_items and self.list_text.need_no_quotes(value):
+            return "\n".join(map(str, value))  # for speed
+        text = self.list_text.write(value or ())
         try:
             return text if _json(self.to_python(text)) == _json(value) else None
         except ValidationError:
@@ -146,7 +149,7 @@ class JSONTextField(WrappedField):
             if self.takes_lines and isinstance(parsed, list):
                 return _indented(self.items.converted(parsed))
             return text
-        items = self.items.parse(text, get_current_timezone())
+        items = self.list_text.parse(text, get_current_timezone())
         return "" if self.setting.nullable and not items else json.dumps(items, cls=Encoder)
 
     def has_changed(self, initial: Any, data: Any) -> bool:
@@ -161,12 +164,12 @@ class JSONTextField(WrappedField):
 
 def _hint(items: Items) -> str:
     if items.enum:
-        return _("One on each line: %s") % shorten(", ".join(items.examples), MAX_HINT)
+        return _("One on each line: %s") % shorten(", ".join(ListText(items).examples), MAX_HINT)
     if items.kind in (None, "str"):
         return _("One text on each line.")
     if items.kind in NUMBERS:
         return _("One number on each line.")
-    hint = _("One on each line, like %s") % ", ".join(items.examples)
+    hint = _("One on each line, like %s") % ", ".join(ListText(items).examples)
     zone = _("Time zone: %s") % get_current_timezone()
     return f"{hint} · {zone}" if items.kind == "datetime" else hint
 

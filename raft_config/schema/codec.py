@@ -115,7 +115,7 @@ class DeclaredType(Generic[T]):
                 raise SchemaError("has both choices and a form field; put the choices in the field")
             kind = schema.form_fields.kind_with_field(self.type, self.kind_name)
         if self.checks_items:
-            kind = self.items.checking(kind)
+            kind = schema.list_input.with_item_type(kind, self.items)
         if self.shape:
             return self.shape.checking(kind)
         if self.enum:
@@ -150,15 +150,15 @@ class DeclaredType(Generic[T]):
         return value_class if self.type in (None, "choice", "choices") else None
 
     @cached_property
-    def items(self) -> schema.lists.Items:
+    def items(self) -> schema.item_types.Items:
         """The item type of a list setting. Raises SchemaError if that type is not supported."""
-        return schema.lists.declared_items(self._item_type, self.default, self.enum)
+        return schema.item_types.declared_items(self._item_type, self.default, self.enum)
 
     @property
     def checks_items(self) -> bool:
         """Whether the type declares its items, as `list[int]` does.
 
-        Other settings can be read without importing `schema.lists`.
+        Other settings can be read without importing `schema.item_types`.
         """
         return self._item_type is not None and self.items.is_declared
 
@@ -507,10 +507,10 @@ class Cleaner(Codec[T]):
     def parse_json_input(self, text: str) -> Any:
         """Parse JSON input. A simple list may also be written as plain items, as in the admin."""
         text = schema.list_input.without_empty_word(self, text)
-        if schema.list_input.takes_items(self) and not schema.lists.is_json(text):
+        if schema.list_input.takes_items(self) and not schema.list_syntax.is_json(text):
             return schema.list_input.parse_items(self, text)
         if self.checks_items:
-            field: forms.Field = schema.lists.ListField(self.items, nullable=self.nullable)
+            field: forms.Field = schema.list_input.ListField(self.items, nullable=self.nullable)
         elif self.shape:
             field = schema.shapes.ShapedField(self.shape, nullable=self.nullable)
         else:
@@ -578,7 +578,7 @@ class Cleaner(Codec[T]):
         # Only the type is checked.
         kind = schema.KINDS["list" if self.kind_name == "choices" else self.kind_name]
         if self.checks_items:
-            kind = self.items.checking(kind)
+            kind = schema.list_input.with_item_type(kind, self.items)
         if self.shape:
             kind = self.shape.checking(kind)
         field = kind.field(nullable=self.nullable, required=False)

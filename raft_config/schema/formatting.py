@@ -30,7 +30,8 @@ from .files import StoredFile
 from .kinds import Encoder
 from .labels import Labels, setting_labels
 from .list_input import can_write_items, written_items
-from .lists import in_quotes_if_needed
+from .list_syntax import in_quotes_if_needed
+from .list_text import ListText
 from .masking import MASK, reveals_unknown
 from .resolution import own, setting_of
 from .setting import Setting
@@ -87,10 +88,10 @@ def _display_json(setting: Setting, value: object) -> str:
 def _display_items(setting: Setting, values: Sequence[object]) -> str:
     labels = setting_labels(setting)
     if is_flat(values) and not labels:
-        texts = setting.items.write_each(values)
+        texts = ListText(setting.items).write_each(values)
     else:
         texts = [_display_item(setting, value, labels) for value in values]
-    return written_items(setting, labels).on_one_line(texts)
+    return ListText(written_items(setting, labels)).on_one_line(texts)
 
 
 def _display_item(setting: Setting, item: object, labels: Labels) -> str:
@@ -100,7 +101,7 @@ def _display_item(setting: Setting, item: object, labels: Labels) -> str:
         return in_quotes_if_needed(labels.label_of(plain) or write(plain))
     if isinstance(plain, bool | dt.timedelta):
         return plain_in_words(plain)
-    return setting.items.write_one(plain)
+    return ListText(setting.items).write_one(plain)
 
 
 def brief(

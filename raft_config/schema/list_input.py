@@ -1,17 +1,23 @@
-"""Decides which lists are written as plain items instead of JSON. See `lists` for the format."""
+"""The input of a list setting: JSON, or plain items (`list_text`) where its type allows them."""
 
 from __future__ import annotations
 
 import json
 from collections.abc import Sequence
 from contextlib import suppress
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final
 
+from django import forms
 from django.core.exceptions import ValidationError
 
+from .fields import JSONField
 from .form_fields import is_factory
+from .item_types import CHOICE, Items
+from .kinds import BUILTIN, Encoder, Kind, with_typed_items
 from .labels import Labels, setting_labels
-from .lists import CHOICE, Items, is_json
+from .list_syntax import is_json
+from .list_text import ListText
 from .registry import type_of_kind, without_none
 from .strict_json import plain_value
 from .text import is_empty_word
@@ -58,10 +64,9 @@ def parse_items(setting: DeclaredType[Any], text: str) -> list[Any] | None:
     """Parse the typed items. An empty list becomes None if nullable. Raises ValidationError."""
     labels = setting_labels(setting)
     items = written_items(setting, labels)
+    values = ListText(items).parse(text)
     if items is _CHOSEN:
-        values = [_key_or_text(labels, cell) for cell in items.parse(text)]
-    else:
-        values = items.parse(text)
+        values = [_key_or_text(labels, cell) for cell in values]
     return None if setting.nullable and not values else values
 
 
@@ -79,11 +84,11 @@ def from_variable(setting: DeclaredType[Any], text: str) -> str:
     """
     if not takes_items(setting) or is_json(text):
         return text
-    items = written_items(setting, setting_labels(setting))
-    text = items.with_commas_as_separators(text)
+    list_text = ListText(written_items(setting, setting_labels(setting)))
+    text = list_text.with_commas_as_separators(text)
     with suppress(ValidationError):  # `Setting.parse` reports it, and hides a secret
-        if items.table_problem(text):  # nobody puts a table into a variable
-            return json.dumps(items.parse_lines(text))
+        if list_text.table_problem(text):  # nobody puts a table into a variable
+            return json.dumps(list_text.parse_lines(text))
     return text
 
 
@@ -94,3 +99,34 @@ def without_empty_word(setting: DeclaredType[Any], text: str) -> str:
     if setting.nullable:
         return "null"
     return "{}" if setting.kind_name == "dict" else "[]"
+
+
+class ListField(JSONField):
+    """A list with a declared type of items. It takes JSON, or one item on each line."""
+
+    def __init__(self, items: Items, *, nullable: bool, **options: Any) -> None:
+        super().__init__(**{**options, "required": False}, encoder=Encoder)
+        self.items = items
+        self.empty_values = [None] if nullable else []
+
+    def to_python(self, value: Any) -> Any:
+        if not isinstance(value, str) or is_json(value):
+            return self.with_clean_items(super().to_python(value))
+        items = ListText(self.items).parse(value)
+        is_nullable = bool(self.empty_values)
+        return None if is_nullable and not items else items
+
+    def with_clean_items(self, value: Any) -> Any:
+        return self.items.clean(value) if isinstance(value, list | tuple) else value
+
+
+def with_item_type(kind: Kind, items: Items) -> Kind:
+    """Return a copy of the list kind that decodes and cleans only items of this type."""
+    load = kind.reads["json"]
+
+    def field(*, nullable: bool, **options: Any) -> forms.Field:
+        return ListField(items, nullable=nullable, **options)
+
+    reads = {"json": lambda raw: items.read_all(load(raw))}
+    checked = replace(with_typed_items(kind), reads=reads)
+    return replace(checked, field=field) if kind is BUILTIN["list"] else checked

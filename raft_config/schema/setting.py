@@ -319,7 +319,7 @@ class Setting(Cleaner[T]):
             return self._parse_variable(text if quote in inner else inner)
         inner = inner.replace('\\"', '"')
         if schema.list_input.takes_items(self):  # the quotes would make the list a single item
-            is_wrapped = quote not in inner or schema.lists.is_json(inner)
+            is_wrapped = quote not in inner or schema.list_syntax.is_json(inner)
             return self._parse_variable(inner if is_wrapped else text)
         try:
             return self._parse_variable(text)

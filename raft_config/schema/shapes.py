@@ -29,8 +29,8 @@ from django.core.exceptions import ValidationError
 
 from ..exceptions import SchemaError
 from .fields import JSONField
+from .item_types import Items, declared_items
 from .kinds import ITEM_KINDS, PYTHON_TYPES, Encoder, Kind, with_typed_items
-from .lists import Items, declared_items
 from .masking import REPEATS_A_PART
 from .shortening import shorten
 from .strict_json import plain_value

@@ -12,7 +12,8 @@ from django.utils.translation import gettext_lazy
 from raft_config.forms.wrapped_fields import JSONTextField
 from raft_config.schema import SchemaError, Setting, display, strict_json
 from raft_config.schema.conditions.segments import NamedList
-from raft_config.schema.lists import Items
+from raft_config.schema.item_types import Items
+from raft_config.schema.list_text import ListText
 
 
 class Size(IntEnum):
@@ -88,8 +89,8 @@ def visit_each_item(monkeypatch):
             if name.startswith("raft_config.") and vars(module).get("is_flat") is is_flat:
                 monkeypatch.setattr(module, "is_flat", lambda _items: False)
         monkeypatch.setattr(strict_json, "_items_to_check", lambda items: items)
-        monkeypatch.setattr(Items, "_are_plain", lambda *_arguments: False)
-        monkeypatch.setattr(Items, "_are_written_plainly", lambda *_arguments: False)
+        monkeypatch.setattr(Items, "are_plain", lambda *_arguments: False)
+        monkeypatch.setattr(ListText, "_are_written_plainly", lambda *_arguments: False)
 
     return switch_off_shortcuts
 

@@ -11,6 +11,7 @@ from raft_config import Conditional, Setting, config
 from raft_config.exceptions import InvalidCommandError, InvalidImportError
 from raft_config.exchange import plan_import, read_settings
 from raft_config.schema import declared
+from raft_config.schema.list_text import ListText
 from raft_config.schema.size import require_room
 
 LIMIT = 4000
@@ -67,7 +68,7 @@ def test_no_interface_validates_too_many_items(name):
             plan_import(read_settings(f'{{"{name}": {text}}}'.encode(), file))
     for typed in ("1\n" * len(MANY), "1, " * (len(MANY) + 1)):
         with pytest.raises(ValidationError, match=said):
-            setting.items.parse(typed)
+            ListText(setting.items).parse(typed)
     with pytest.raises(ValidationError, match=said):
         setting.formfield().clean(text)
     assert validated == []
