@@ -1,25 +1,18 @@
-"""Finds the named lists (segments) that rules use, as in "user listed in BETA".
-
-A new rule can name only a setting with `segment=True`. A read also uses a stored list that this
-release does not declare in that way, so that a deployment or a rollback lets nobody in.
-"""
+"""Prepares the named lists (segments) that rules use, as in "user listed in BETA"."""
 
 from __future__ import annotations
 
 import logging
-from collections.abc import Collection, Mapping
+from collections.abc import Callable, Collection
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from ..conf.problem_log import OngoingProblems
-from ..schema import Conditional, SchemaError, for_everybody, present_names
+from ..schema import Conditional, SchemaError
 from ..schema.conditions.comparisons import UNREADABLE
 from ..schema.conditions.segments import NamedList, bind
 from ..schema.kinds import loaded_items
 from ..schema.strict_json import parse_typed
-
-if TYPE_CHECKING:
-    from .value_set import Loaded
 
 logger = logging.getLogger("raft_config")
 
@@ -32,12 +25,12 @@ _last_found: Final[dict[str, tuple[Source, NamedList | None]]] = {}
 
 
 def bind_lists(
-    conditional: Conditional, loaded: Loaded, overlay: Mapping[str, Any], hidden: Collection[str]
+    conditional: Conditional, find_list: Callable[[str], NamedList | None], hidden: Collection[str]
 ) -> Conditional:
-    """See `Loaded.with_lists`."""
+    """Give the rules the lists that they name. The `hidden` ones count as missing."""
     lists = {}
     for name in conditional.segments.difference(hidden):
-        named_list = find_list(name, loaded, overlay)
+        named_list = find_list(name)
         if named_list is not None:
             lists[name] = named_list
             _missing.ends(name)
@@ -46,31 +39,13 @@ def bind_lists(
     return bind(conditional, lists)
 
 
-def find_list(
-    name: str, loaded: Loaded, overlay: Mapping[str, Any] | None = None
-) -> NamedList | None:
-    """The list with this current or former name; None if there is none."""
-    name = present_names().get(name, name)
-    source = _source_of(name, loaded, overlay or {})
+def prepared_list(name: str, source: Source) -> NamedList | None:
+    """The list that `source` holds; None if it is not a list."""
     last_source, named_list = _last_found.get(name, (None, None))
     if source is not last_source and source != last_source:
         named_list = _list_from(source)
     _last_found[name] = (source, named_list)
     return named_list
-
-
-def _source_of(name: str, loaded: Loaded, overlay: Mapping[str, Any]) -> Source:
-    setting = loaded.declared.get(name)
-    if setting is not None and setting.is_secret:
-        return None
-    if name in overlay:
-        items = for_everybody(overlay[name])
-    elif setting is not None and name not in loaded.unreadable:
-        items = loaded.values[name]
-    else:
-        stored = loaded.stored_value(name)
-        return stored.text if stored else None
-    return items if isinstance(items, list) else None
 
 
 def _list_from(source: Source) -> NamedList | None:

@@ -20,7 +20,6 @@ from ...live.attribute_checks import attribute_names
 from ...live.attributes import ATTRIBUTES
 from ...live.cache import latest
 from ...live.segment_uses import SegmentUse, conditions_of, uses_of
-from ...live.segments import find_list
 from ...live.setting_state import SettingState, state_in
 from ...live.visible_accounts import accounts_for
 from ...schema import Conditional, shorten
@@ -70,7 +69,7 @@ def names_in_lists(uses: Iterable[SegmentUse]) -> dict[str, dict[str, list[str]]
     """For each list that rules compare with users or groups: its items, under that attribute."""
     names: dict[str, dict[str, list[str]]] = {}
     for use in uses:
-        named_list = find_list(use.segment, latest())
+        named_list = latest().find_list(use.segment)
         if named_list and use.attribute in EXACT:
             names.setdefault(use.segment, {})[use.attribute] = named_list.texts
     return names

@@ -11,7 +11,6 @@ from typing import Any
 from ...exceptions import InvalidCommandError, noop
 from ...live.cache import latest
 from ...live.segment_uses import is_visible
-from ...live.segments import find_list
 from ...schema import Conditional, present_names
 from ...schema.conditions import Clause
 from ...schema.conditions.comparisons import text_of
@@ -74,7 +73,7 @@ def _rules_about(attribute: str, flag: Conditional) -> Iterator[tuple[Clause, An
 def _holds(clause: Clause, value: Any) -> bool:
     lookup = clause.lookup
     if clause.segment:
-        named_list = find_list(clause.segment, latest())
+        named_list = latest().find_list(clause.segment)
         if named_list is None:
             return False
         lookup = named_list.lookup_for(clause.attribute)
