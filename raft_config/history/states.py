@@ -16,7 +16,7 @@ from ..process.refresher import refresher_of
 from ..schema import declared, present_names
 from ..state_machine import ChangeRequest, Pending, Scheduled, Value, read_scheduled
 from ..storage.local.version_file import VERSION
-from ..storage.rows import whole_schedule
+from ..storage.rows import scheduled_names, temporary_values_during, whole_schedule
 from . import records
 from .forecast import Timeline, timeline_of
 
@@ -27,14 +27,30 @@ def current_states(
     """The states of `names`, or of all settings. `stored` is used instead of the current values."""
     if stored is None:
         stored = latest().stored
+    return _states(declared() if names is None else names, stored, pending())
+
+
+def states_during(
+    names: Iterable[str], stored: Mapping[str, Value], start: float = 0, end: float = 0
+) -> dict[str, SettingState]:
+    """Like `current_states`, but `planned` has only the temporary values that touch this period.
+
+    That saves a write from decoding a long schedule. The running values are always complete.
+    """
+    rows = temporary_values_during(records.database(), start, end)
+    return _states(names, stored, pending_among(rows))
+
+
+def _states(
+    names: Iterable[str], stored: Mapping[str, Value], schedule: Iterable[Pending]
+) -> dict[str, SettingState]:
     present = present_names()
     pending_by_name = defaultdict(list)
-    for scheduled in pending():
+    for scheduled in schedule:
         touched = scheduled.names if isinstance(scheduled, ChangeRequest) else scheduled.texts
         for name in {present.get(name, name) for name in touched}:
             pending_by_name[name].append(scheduled)
-    wanted = declared() if names is None else names
-    return {name: setting_state_of(name, stored, pending_by_name.get(name, ())) for name in wanted}
+    return {name: setting_state_of(name, stored, pending_by_name.get(name, ())) for name in names}
 
 
 def current_state(name: str) -> SettingState:
@@ -74,8 +90,8 @@ def may_be_scheduled(names: Collection[str]) -> bool:
         is_cache_valid = recent.has_same_schedules(known_version, version)
     if not is_cache_valid:
         present = present_names()
-        rows = whole_schedule(records.database())
-        scheduled = frozenset(present.get(name, name) for row in rows for name in row.values)
+        stored_names = scheduled_names(records.database())
+        scheduled = frozenset(present.get(name, name) for name in stored_names)
     recent.scheduled_names = token, version, scheduled
     return not scheduled.isdisjoint(names)
 

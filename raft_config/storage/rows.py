@@ -129,6 +129,19 @@ def whole_schedule(alias: str) -> list[Scheduled]:
     return [scheduled_from_row(row) for row in rows]
 
 
+def temporary_values_during(alias: str, start: float, end: float) -> list[Scheduled]:
+    """All ends of temporary values, and the scheduled temporary values that touch this period."""
+    where = 'WHERE "guard" <> 0 OR ("apply_at" <= %s AND "expires_at" >= %s)'
+    rows = select(alias, f"{SCHEDULE.select} {where}", [end, start])
+    return [scheduled_from_row(row) for row in rows]
+
+
+def scheduled_names(alias: str) -> set[str]:
+    """The names in all rows of the schedule, as they are stored."""
+    rows = select(alias, f'SELECT "values" FROM {SCHEDULE.name}')  # noqa: S608 - our own name
+    return {name for (values,) in rows for name in json.loads(values)}
+
+
 def scheduled_row(scheduled: Scheduled) -> Row:
     """A scheduled change as a row with SCHEDULE_COLUMNS."""
     values = dump_json(dict(scheduled.values))
