@@ -52,9 +52,6 @@ class ListForm(forms.Form):
     )
 
     def __init__(self, details: Mapping[str, SettingDetails], data: QueryDict) -> None:
-        if data.get("changed", "").lower() not in ("", "false"):  # old URLs have ?changed=1
-            data = data.copy()
-            data["state"] = "changed"
         super().__init__(data)
         self.details = details
         groups = dict.fromkeys(entry.setting.group for entry in details.values())

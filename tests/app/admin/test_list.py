@@ -229,8 +229,8 @@ def test_filters_find(editor, elsewhere):
         ("?group=-", ["LOOSE"]),
         ("?q=&group=", list(SETTINGS)),
         ("?group=Look&q=name", ["SITE_NAME"]),
-        ("?changed=1", ["LIMIT"]),
-        ("?changed=1&group=Look", []),
+        ("?state=changed", ["LIMIT"]),
+        ("?state=changed&group=Look", []),
         ("?page=x", list(SETTINGS)),
     ]:
         assert names(editor, query) == found, query

@@ -2,13 +2,11 @@
 
 import re
 from pathlib import Path
-from unittest import mock
 
 import pytest
 from django.template import Context, Template
 from django.template.loader import render_to_string
 
-from raft_config import context_processors
 from raft_config.testing import override_config
 
 from .conftest import hints, places, write
@@ -50,15 +48,6 @@ def test_processor_works_under_the_name_that_constance_gives_it(settings, rf):
     assert render_to_string("home.html", request=rf.get("/")).strip() == "open for 3"
     assert places("I067") == []
     assert places("I063") == ["pages/other.html:1"]
-
-
-def test_config_that_was_imported_from_the_processors_still_reads_settings():
-    imported = context_processors.config
-    assert (imported.MAX_ITEMS, imported["OPEN"], imported.get("OTHER", 1)) == (3, True, 1)
-    assert render_to_string("home.html", {"config": imported}).strip() == "open for 3"
-    with mock.patch("raft_config.context_processors.config.MAX_ITEMS", 4):
-        assert imported.MAX_ITEMS == 4
-    assert imported.MAX_ITEMS == 3
 
 
 def test_processor_of_another_app_is_enough(settings):
