@@ -17,9 +17,8 @@ import inspect
 import unittest
 from collections.abc import AsyncIterator, Callable, Generator
 from contextlib import ExitStack, aclosing
-from typing import TYPE_CHECKING, Any, Final, TypeVar, cast
+from typing import Any, Final, TypeVar, cast
 
-from ._lazy import with_hints
 from .exceptions import InvalidCommandError
 
 T = TypeVar("T", bound=Callable[..., Any])
@@ -219,7 +218,3 @@ def _class_hook(decorated: type, name: str) -> Callable[[type], None]:
         function: Callable[[type], None] = hook.__func__
         return function
     return lambda _cls: hook()
-
-
-if not TYPE_CHECKING:  # a type checker would accept any name
-    __getattr__ = with_hints(__name__)

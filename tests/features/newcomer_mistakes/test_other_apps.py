@@ -2,7 +2,6 @@
 
 import pydoc
 import re
-from importlib import import_module
 from pathlib import Path
 from unittest import mock
 
@@ -99,34 +98,6 @@ def test_following_the_hint_for_an_ignored_django_setting_uses_it(settings, name
 def test_condition_of_django_flags_gets_a_hint(set_raft_config, declaration, count):
     set_raft_config(SETTINGS={"BETA": declaration})
     assert len(hints("I069")) == count
-
-
-@pytest.mark.parametrize(
-    ("module", "name", "our_way"),
-    [
-        ("raft_config.signals", "config_updated", "config_changed"),
-        ("raft_config.flags", "flag_enabled", "flag_is_active"),
-        ("raft_config.flags", "waffle_flag", "flag_required"),
-        ("raft_config.models", "Flag", "add_to_flag"),
-        ("raft_config.testing", "override_sample", "override_config"),
-        ("raft_config", "flag_enabled", "flag_is_active"),
-        ("raft_config", "override_config", "override_config"),
-    ],
-)
-def test_failed_import_names_one_that_works(module, name, our_way):
-    with pytest.raises(ImportError, match=our_way) as failure:
-        exec(f"from {module} import {name}", {})  # noqa: S102 - the statement is the subject
-    advised_module = re.search(r"from (raft_config\.\w+)\.", str(failure.value))[1]
-    assert hasattr(import_module(advised_module), our_way)
-    with pytest.raises(AttributeError, match=our_way):
-        getattr(import_module(module), name)
-
-
-def test_other_missing_names_get_the_usual_errors():
-    with pytest.raises(ImportError, match=r"^cannot import name 'flag' from 'raft_config' \("):
-        from raft_config import flag  # noqa: F401, PLC0415
-    with pytest.raises(AttributeError, match=r"has no attribute 'other'$"):
-        _ = signals.other
 
 
 def test_item_assignment_names_the_method():
