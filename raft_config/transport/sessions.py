@@ -21,10 +21,11 @@ from __future__ import annotations
 
 import ssl
 from collections.abc import Mapping
+from http.cookiejar import DefaultCookiePolicy
 from typing import Any, Final
 
 from django.utils.module_loading import import_string
-from requests import PreparedRequest, Request, Response, Session
+from requests import PreparedRequest, Response, Session
 from requests.adapters import HTTPAdapter
 from requests.exceptions import ProxyError, SSLError
 from urllib3 import exceptions as urllib3_errors
@@ -68,54 +69,18 @@ def make_session(config: RaftConfig) -> Session:
     return session
 
 
-class PeerSession(Session):
-    """A session that prepares each URL once, and passes requests straight to its adapter.
-
-    Looking for cookies, proxies and redirects would take longer than sending the message.
-    """
-
-    def __init__(self) -> None:
-        super().__init__()
-        self.trust_env = False
-        for scheme in ("http://", "https://"):
-            self.mount(scheme, PeerAdapter())
-        self._urls: dict[str, str | None] = {}
-
-    def request(self, method: Any, url: Any, **options: Any) -> Response:  # type: ignore[override]
-        """Send a request made by `post`; return the response with its body unread."""
-        if url not in self._urls:
-            self._urls[url] = Request(method, url).prepare().url
-        prepared = PreparedRequest()
-        body = options["data"]
-        prepared.method = method
-        prepared.url = self._urls[url]
-        prepared.body = body
-        prepared.headers = options["headers"] | {"Content-Length": str(len(body))}
-        send_options = {name: options[name] for name in ("timeout", "verify", "cert")}
-        return self.get_adapter(url).send(prepared, stream=True, **send_options)
-
-
 def default_session() -> Session:
-    return PeerSession()
+    session = Session()
+    session.trust_env = False
+    session.headers.clear()
+    session.cookies.set_policy(DefaultCookiePolicy(allowed_domains=()))
+    for scheme in ("http://", "https://"):
+        session.mount(scheme, PeerAdapter(pool_maxsize=MAX_CONNECTIONS))
+    return session
 
 
 class PeerAdapter(HTTPAdapter):
-    """Caches the connection pool for each URL, and does not extract cookies from replies."""
-
-    def __init__(self) -> None:
-        super().__init__(pool_maxsize=MAX_CONNECTIONS)
-        self._pools: dict[tuple[object, ...], Any] = {}
-
-    def get_connection_with_tls_context(
-        self, request: PreparedRequest, verify: Any, proxies: Any = None, cert: Any = None
-    ) -> Any:
-        """Return the pool of connections for this URL and these certificates."""
-        key = request.url, verify, cert
-        pool = self._pools.get(key)
-        if pool is None:
-            pool = super().get_connection_with_tls_context(request, verify, proxies, cert)
-            self._pools[key] = pool
-        return pool
+    """Trusts the authorities of the system."""
 
     def build_connection_pool_key_attributes(
         self, request: PreparedRequest, verify: Any, cert: Any = None
@@ -125,10 +90,6 @@ class PeerAdapter(HTTPAdapter):
         pool_options.pop("ssl_context", None)
         return host, pool_options
 
-    def request_url(self, request: PreparedRequest, proxies: Any) -> str:  # noqa: ARG002 - as requests
-        """Return the path, since there is no proxy."""
-        return request.path_url
-
     def cert_verify(self, conn: Any, url: str, verify: Any, cert: Any) -> None:
         """Trust the system's CAs and SSL_CERT_FILE, unless the caller names other CAs.
 
@@ -137,19 +98,6 @@ class PeerAdapter(HTTPAdapter):
         super().cert_verify(conn, url, verify, cert)  # type: ignore[no-untyped-call]
         if verify is True:
             conn.ca_certs = None
-
-    def build_response(self, req: PreparedRequest, resp: Any) -> Response:
-        """Return a response with status, headers and the unread body."""
-        response = Response()
-        response.request = req
-        response.raw = resp
-        response.status_code = resp.status
-        response.headers = resp.headers
-        return response
-
-    def close(self) -> None:
-        self._pools.clear()
-        super().close()
 
 
 def post(
