@@ -150,7 +150,7 @@ def test_secrets_come_back_from_a_file_where_the_keys_are_the_same(stdin, tmp_pa
     assert (ended.code, ended.out) == (1, "")
     assert ended.error == (
         "Nothing was imported: API_KEY: is encrypted with a key that is not among "
-        'RAFT_CONFIG["ENCRYPTION_KEYS"] (line 7).'
+        'RAFT_CONFIG["ENCRYPTION_KEYS"].'
     )
 
 
