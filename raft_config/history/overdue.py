@@ -28,7 +28,7 @@ from ..conf import get_config
 from ..core.step_context import longest_silence
 from ..live.cache import with_foreseen
 from ..live.value_set import Loaded
-from ..node.leader_contact import Contact, contact_of
+from ..node.leader_contact import LeaderContact, contact_of
 from ..node.node import get_node
 from ..process.poller import is_polling
 from ..process.refresher import POLL_SECONDS, Refresher
@@ -114,27 +114,29 @@ class Outlook:
             refresher.clock_offset = offset
         return time.monotonic() >= self._clock_settles_at
 
-    def _update_reach(self, contact: Contact, version: int) -> None:
+    def _update_reach(self, contact: LeaderContact, version: int) -> None:
         now = time.monotonic()
-        has_recovered = contact is Contact.ALONE and now > self._extended_at + RECOVERY_SECONDS
+        has_recovered = (
+            contact is LeaderContact.ALONE and now > self._extended_at + RECOVERY_SECONDS
+        )
         if self._is_without_leader(contact, version):
             self._extended_at = now
             self._reach = Reach(time.time() - GRACE_SECONDS, version)
-        elif has_recovered or contact is Contact.WRONG_CLOCK:
+        elif has_recovered or contact is LeaderContact.WRONG_CLOCK:
             self._reach = Reach()
         self._check_at = now + POLL_SECONDS
 
-    def _is_without_leader(self, contact: Contact, version: int) -> bool:
+    def _is_without_leader(self, contact: LeaderContact, version: int) -> bool:
         """A process that is unsure waits a few seconds for a leader, or for an entry to arrive."""
-        if contact not in (Contact.NONE, Contact.UNSURE):
+        if contact not in (LeaderContact.NONE, LeaderContact.UNSURE):
             self._unsure_at_version = None
             return False
         if self._unsure_at_version == version:
             return time.monotonic() >= self._unsure_since + GRACE_SECONDS
-        if contact is Contact.UNSURE:
+        if contact is LeaderContact.UNSURE:
             self._unsure_since = time.monotonic()
             self._unsure_at_version = version
-        return contact is Contact.NONE
+        return contact is LeaderContact.NONE
 
 
 _outlooks: Final[WeakKeyDictionary[Refresher, Outlook]] = WeakKeyDictionary()
@@ -148,16 +150,16 @@ def with_overdue_changes(loaded: Loaded) -> Loaded:
     return outlook.values_for(loaded)
 
 
-def _look_for_leader(loaded: Loaded) -> Contact:
+def _look_for_leader(loaded: Loaded) -> LeaderContact:
     refresher = loaded.refresher
     if refresher.problem is not None:  # one slow answer is not an outage
-        return Contact.NONE if refresher.age_seconds > GRACE_SECONDS else Contact.UNSURE
+        return LeaderContact.NONE if refresher.age_seconds > GRACE_SECONDS else LeaderContact.UNSURE
     token = _is_looking.set(True)
     try:
         return refresher.query(partial(contact_of, get_node()))
     except Exception as error:  # noqa: BLE001 - a read that has values must not fail
         logger.debug("It is unknown whether this node has a leader: %s", error)
-        return Contact.UNSURE
+        return LeaderContact.UNSURE
     finally:
         _is_looking.reset(token)
 

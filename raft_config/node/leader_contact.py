@@ -12,7 +12,7 @@ from .journal import REPEATED_SECONDS
 from .node import Node
 
 
-class Contact(Enum):
+class LeaderContact(Enum):
     LEADER = auto()
     """A leader was heard in time."""
     ALONE = auto()
@@ -25,23 +25,23 @@ class Contact(Enum):
     """Messages are refused because of their time, so nothing can be said to be due."""
 
 
-def contact_of(node: Node) -> Contact:
+def contact_of(node: Node) -> LeaderContact:
     """This only reads. Raises the errors of the database."""
     state = node.storage.load()
     if state is None:
-        return Contact.UNSURE
+        return LeaderContact.UNSURE
     if state.is_only_voter:
-        return Contact.NONE if _refuses_writes(node) else Contact.ALONE
+        return LeaderContact.NONE if _refuses_writes(node) else LeaderContact.ALONE
     now = node.clock()
     contact_at = last_contact_time(state, now)
     if contact_at and abs(now - contact_at) <= allowed_silence(state, node.config.timing, now):
-        return Contact.LEADER
+        return LeaderContact.LEADER
     since = now - 2 * REPEATED_SECONDS
     if node.journal.tables.subjects_since("refused", since, ClockSkewError.__name__):
-        return Contact.WRONG_CLOCK
+        return LeaderContact.WRONG_CLOCK
     if _has_looked_in_vain(node, state) or _refuses_writes(node):
-        return Contact.NONE
-    return Contact.UNSURE
+        return LeaderContact.NONE
+    return LeaderContact.UNSURE
 
 
 def _has_looked_in_vain(node: Node, state: NodeState) -> bool:
