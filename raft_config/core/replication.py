@@ -82,7 +82,7 @@ def send_heartbeats(context: StepContext) -> None:
         return
     state = context.state
     for peer, progress in context.leader.progress.items():
-        if state.is_resting and progress.may_rest_at(state.last_log_index):
+        if state.is_resting and progress.match_index == state.last_log_index:
             heartbeat = Rest(
                 term=state.current_term,
                 last_log_index=state.last_log_index,

@@ -30,7 +30,7 @@ from .messages import (
     WakeUpResponse,
 )
 from .replication import handle_append_entries, send_heartbeats
-from .state import REST_VERSION, Follower, Leader, NodeState
+from .state import Follower, Leader, NodeState
 from .step_context import StepContext, longest_silence
 
 # -- the leader's side
@@ -72,10 +72,7 @@ def continue_rest(context: StepContext) -> None:
 
 
 def _may_rest(context: StepContext) -> bool:
-    """Whether all responsive followers are up to date, and no member's release is too old.
-
-    A member without an incarnation has never answered, so its release is not known yet.
-    """
+    """Whether all responsive followers are up to date."""
     state = context.state
     role = context.leader
     settings = context.settings
@@ -85,11 +82,8 @@ def _may_rest(context: StepContext) -> bool:
         return False
     if state.last_applied != state.last_log_index:
         return False
-    for member in state.configuration.members:
-        if member.incarnation and member.version < REST_VERSION:
-            return False
     return all(
-        progress.may_rest_at(state.last_log_index)
+        progress.match_index == state.last_log_index
         for progress in role.progress.values()
         if context.is_recent(progress.contact_at)
     )
@@ -188,8 +182,7 @@ def wake_others_if_stranded(context: StepContext, _event: events.Event) -> None:
 def _send_wake_ups(context: StepContext, *, tell_all: bool) -> None:
     state = context.state
     for peer in context.peers():
-        understands = state.configuration.by_id[peer].version >= REST_VERSION
-        if understands and (tell_all or peer == state.leader_id):
+        if tell_all or peer == state.leader_id:
             context.send(peer, WakeUp(state.current_term))
 
 

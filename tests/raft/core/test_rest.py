@@ -22,7 +22,7 @@ from raft_config.core.messages import (
     Rest,
     WakeUp,
 )
-from raft_config.core.state import REST_VERSION
+from raft_config.core.state import PROTOCOL_VERSION
 from raft_config.core.step_context import allowed_silence
 from raft_config.memory import MemoryNetwork, MemoryNode
 
@@ -45,18 +45,15 @@ INTERVAL = 4.0
 class Cluster:
     """The leader a, and its followers b and c, all with the same log and the same clock."""
 
-    def __init__(self, *, interval=INTERVAL, version_of_c=REST_VERSION):
-        versions = {"a": REST_VERSION, "b": REST_VERSION, "c": version_of_c}
-        members = [
-            Member(node_id, incarnation=node_id, version=versions[node_id]) for node_id in versions
-        ]
+    def __init__(self, *, interval=INTERVAL):
+        members = [Member(name, incarnation=name, version=PROTOCOL_VERSION) for name in "abc"]
         common = {
             "log": "1",
             "commit": 1,
             "configuration": Configuration(tuple(members), 1),
             "settings": replace(SETTINGS, rest_interval_seconds=interval),
         }
-        own = {x: {"node_id": x, "incarnation": x, "version": versions[x]} for x in versions}
+        own = {x: {"node_id": x, "incarnation": x, "version": PROTOCOL_VERSION} for x in "abc"}
         self.nodes = {
             node_id: follower(leader_id="a", **own[node_id], **common) for node_id in "bc"
         }
@@ -117,9 +114,9 @@ def test_each_follower_gets_one_heartbeat_in_an_interval(cluster):
     assert cluster.resting == "abc"
 
 
-@pytest.mark.parametrize("values", [{"interval": 0}, {"interval": HEARTBEAT}, {"version_of_c": 2}])
+@pytest.mark.parametrize("values", [{"interval": 0}, {"interval": HEARTBEAT}])
 @pytest.mark.parametrize("up", ["abc", "ab"])
-def test_no_rest_if_it_is_turned_off_or_a_member_has_an_earlier_release(values, up):
+def test_no_rest_if_it_is_turned_off(values, up):
     cluster = Cluster(**values)
     cluster.up = up
     assert not of_type(cluster.run(3 * INTERVAL), Rest)

@@ -54,7 +54,11 @@ class Bounds:
     chunk_bytes: int = 2
     """A command has three bytes, so by default a snapshot with one command has two chunks."""
     version: int = PROTOCOL_VERSION
-    """What all nodes speak. With the first version, no entry has to record that of a new member."""
+    """What all nodes speak. The core only records it, so each value runs the same protocol.
+
+    A new member is assumed to speak the first version. With that one, the search saves the entry
+    that would record another.
+    """
 
     late_message: bool = False
     """The network keeps one message at a time, and delivers it at any time, and repeatedly."""

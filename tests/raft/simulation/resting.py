@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from raft_config.core.events import Wake
-from raft_config.core.state import REST_VERSION
 
 from .invariants import require
 from .world import SimNode, World
@@ -25,14 +24,7 @@ def check_rest(world: World) -> None:
         followers = _followers(world, leader)
         world.run_for(2 * (settings.rest_interval_seconds + settings.election_timeout_seconds))
     configuration = leader.node.state.configuration
-    # A node that was added and has never answered may have an earlier release.
-    unknown = [
-        member
-        for member in configuration.members
-        if member.incarnation and member.version < REST_VERSION
-    ]
-    is_up = {peer.node_id for peer in followers}
-    if not followers or any(member.node_id not in is_up for member in unknown):
+    if not followers:
         return
     _check_quiet(world, leader, followers)
     voters = [peer for peer in followers if peer.node_id in configuration.voters]
