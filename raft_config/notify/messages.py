@@ -302,7 +302,7 @@ def _with_consequences(message: Message) -> Message:
     if message.request is None or message.request.status != RequestStatus.OPEN:
         return message
     consequences = requests.consequences_of(
-        message.request.number, wording=Wording(_local_time, label_of, quotes_flags=True)
+        message.request.number, wording=Wording(time=_local_time, name=label_of, quotes_flags=True)
     )
     names = {"", *message.changes}
     shown = [
