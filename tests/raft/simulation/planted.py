@@ -405,7 +405,7 @@ BUGS = [
     Bug(
         "after a rest, a follower wakes nobody else",
         rest._send_wake_ups,
-        "understands and (tell_all or peer == state.leader_id)",
+        "tell_all or peer == state.leader_id",
         "False",
         rests=True,
         seeds=60,
