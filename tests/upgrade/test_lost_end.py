@@ -1,4 +1,4 @@
-"""The advice of docs/deploy/upgrading.md for a roll-out whose end 0.5.0 has dropped."""
+"""The advice of the changelog for a roll-out whose end 0.5.0 has dropped."""
 
 import re
 import shlex
@@ -11,7 +11,7 @@ from ..support.releases import code_of
 pytestmark = pytest.mark.long
 
 RELEASE_0_5_0 = "4feb6508"
-PAGE = (ROOT / "docs/deploy/upgrading.md").read_text("utf-8")
+PAGE = (ROOT / "CHANGELOG.md").read_text("utf-8")
 (ADVICE,) = re.findall(r"`manage.py (raft_config set NEW_CHECKOUT .+?)`", PAGE)
 
 ROLL_OUT = """
