@@ -3,53 +3,28 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import AbstractContextManager, contextmanager, nullcontext
+from collections.abc import Iterator
+from contextlib import contextmanager
 from copy import copy
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import partial
-from typing import Any, Final
+from typing import Any
 
 from django.apps import apps
 from django.contrib import admin
 from django.contrib.auth import get_user_model
 from django.core.exceptions import PermissionDenied
 from django.db import Error as DatabaseFailure
-from django.db.models import QuerySet
 from django.http import Http404, HttpRequest
 
 from ..compat import has_same_rows
 from ..conf.site import reachable_admin_sites
 from ..models import StoredValue
 from ..storage.write_faults import is_outage
-from .attributes import user_model
+from .account_lists import NO_ACCOUNTS, Accounts, all_accounts
 from .visitors import served_visitor
 
 logger = logging.getLogger("raft_config")
-
-
-@dataclass(frozen=True, slots=True)
-class Accounts:
-    """The accounts that one reader may look up."""
-
-    lists: Sequence[QuerySet[Any]]
-    """Those whose names the reader may see. It is empty if they may not view users."""
-    is_complete: bool = False
-    """Whether the lists have every account, so that a name which they lack does not exist."""
-    may_open: Callable[[Any], bool] = lambda _user: True
-    """Whether the reader may see more than the name of this user, such as the groups."""
-    tolerating_failure: Callable[[], AbstractContextManager[None]] = nullcontext
-    """Query each of `lists` within this. If a project's query fails, the block ends early."""
-
-
-NO_ACCOUNTS: Final = Accounts(lists=())
-
-
-def all_accounts() -> Accounts:
-    model = user_model()
-    if model is None:
-        return NO_ACCOUNTS
-    return Accounts([model._default_manager.all()], is_complete=True)  # noqa: SLF001 - Django's API
 
 
 def shown_accounts(site: admin.AdminSite, request: HttpRequest) -> Accounts:
