@@ -16,8 +16,11 @@ from raft_config.cluster.report.doctor import examine_cluster
 from raft_config.cluster.report.finding_types import Level
 from raft_config.cluster.report.verify import verify
 from raft_config.conf import get_config
+from raft_config.conf.options import ETCD
 from raft_config.core import messages
-from raft_config.core.events import AddLearner
+from raft_config.core.configuration import Configuration, Member
+from raft_config.core.encoding import dump_json
+from raft_config.core.events import AddLearner, Tick
 from raft_config.exceptions import RolledBackError
 from raft_config.models import AnsweredRequest, Change, LogEntry, StoredValue
 from raft_config.models import Node as NodeRow
@@ -231,6 +234,19 @@ def test_node_that_was_always_alone_goes_on_from_a_restored_copy(lone_node):
     assert lone_node.state.incarnation != before
     assert lone_node.storage.values(["X"])["X"].text == "2"
     assert {finding.level for finding in verify(lone_node, query_peers=False)} == {Level.OK}
+
+
+def test_node_that_follows_etcd_goes_on_from_a_restored_copy(lone_node, caplog):
+    """It has promised nothing to others, and etcd has the later changes."""
+    members = (Member("a", voter=False), Member(ETCD))
+    NodeRow.objects.update(configuration=dump_json(Configuration(members)))
+    before = lone_node.state.incarnation
+    rollback_detector_of(get_config()).record(before, 1000, is_alone=False)
+
+    state, _effects = lone_node.process(Tick())
+
+    assert state.incarnation != before
+    assert "It gets the later changes from etcd" in caplog.text
 
 
 def test_copy_of_a_single_node_on_a_server_does_not_count_in_the_originals_file(

@@ -25,6 +25,7 @@ from raft_config.storage.write_faults import (
     classify_fault,
     find_fault,
     is_fault_of_database,
+    is_outage,
     require_readable,
 )
 
@@ -148,3 +149,15 @@ def test_trial_uses_up_no_ids_of_events():
         ids.append(Event.objects.create(at=0.0, kind="leader").pk)
         find_fault("default")
     assert ids[2] == ids[1] + 1
+
+
+@pytest.mark.parametrize(
+    ("error", "may_pass"),
+    [
+        (OperationalError("database is locked"), True),
+        (OperationalError("no such table: raft_config_node"), False),
+        (ProgrammingError("syntax error"), False),
+    ],
+)
+def test_only_a_fault_that_may_pass_is_an_outage(error, may_pass):
+    assert is_outage(error) is may_pass
