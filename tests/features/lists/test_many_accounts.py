@@ -5,7 +5,7 @@ from django.contrib.auth.models import User
 from django.db import connection
 from django.test.utils import CaptureQueriesContext
 
-from raft_config.live.shown_accounts import Accounts
+from raft_config.live.account_lists import Accounts
 from raft_config.live.visible_accounts import limited_to
 from raft_config.writing.checking import accounts
 
