@@ -25,7 +25,8 @@ from .pins import current, pinned
 from .reader import Reader
 from .segment_uses import is_visible, no_such_list
 from .visible_accounts import accounts_for
-from .visitors import Visitor, current_visitor, for_everybody, is_node_built_in
+from .visiting import for_everybody
+from .visitors import Visitor, current_visitor, is_node_built_in
 
 logger = logging.getLogger("raft_config")
 

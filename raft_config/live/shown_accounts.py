@@ -22,7 +22,7 @@ from ..conf.site import reachable_admin_sites
 from ..models import StoredValue
 from ..storage.write_faults import is_outage
 from .account_lists import NO_ACCOUNTS, Accounts, all_accounts
-from .visitors import served_visitor
+from .visiting import served_visitor
 
 logger = logging.getLogger("raft_config")
 

@@ -20,7 +20,7 @@ from django.utils.translation import gettext as _
 from ...live.attribute_checks import example_attributes
 from ...live.attributes import ATTRIBUTES, evaluated
 from ...live.hand_over import Lookups
-from ...live.visitors import for_everybody
+from ...live.visiting import for_everybody
 from ...schema.conditions import Clause
 from ...schema.conditions.comparisons import is_in_order, is_time
 from ...schema.conditions.operators import EQUALITIES, ORDERS

@@ -1,0 +1,111 @@
+"""Decides for which visitor a setting is read.
+
+    middleware  -->  visiting(Visitor(request))  -->  config.NAME uses it, if NAME has conditions
+
+A task or a command has no visitor, unless it gives one. Only conditions on the node hold there.
+"""
+
+from __future__ import annotations
+
+from contextlib import AbstractContextManager
+from typing import Any, Final
+
+from ..compat import authenticate, is_api_request
+from ..conf import get_config
+from ..schema import Conditional
+from ..schema.conditions.conditional import SHARE, WAFFLE_COOKIE
+from .attributes import ATTRIBUTES
+from .visitors import (
+    Everybody,
+    NestedVisitor,
+    RequestVisitor,
+    Visitor,
+    current_visitor,
+    fragment_reads,
+    is_node_built_in,
+    log_unavailable,
+    note_for_fragment,
+)
+
+_read_without_visitor: Final[dict[str, Conditional]] = {}
+"""Each setting's conditions at its last read without a visitor, so they are checked only once."""
+
+
+def served_visitor() -> RequestVisitor | None:
+    """Return the visitor of the current request, even inside `config.context()`."""
+    visitor = current_visitor.get()
+    return None if visitor is None else visitor.served()
+
+
+def visitor_of(request: Any) -> Visitor:
+    """Return a visitor for `request`.
+
+    For the current request, the existing visitor is reused, with its cookie and cached attributes.
+    """
+    if is_api_request(request):
+        authenticate(request)  # until then, the Django request lacks a token-authenticated user
+    served = served_visitor()
+    if not (served and served.has_sent(request)):
+        return Visitor(request)
+    current = current_visitor.get()
+    return current if isinstance(current, NestedVisitor) else served
+
+
+class visiting:  # noqa: N801 - used like a function; a generator would slow down each read
+    """Make every read in the block return the values for this visitor."""
+
+    def __init__(self, visitor: Visitor | None) -> None:
+        self._visitor = visitor
+
+    def __enter__(self) -> None:
+        visitor = self._visitor
+        if visitor is not None and visitor.served() is not visitor:
+            visitor.within = served_visitor()
+        self._token = current_visitor.set(visitor)
+
+    def __exit__(self, *error: object) -> None:
+        if current_visitor.get() is not self._visitor and self._is_in_stream():
+            # The stream was cut off within the block, and is closed by the server or the garbage
+            # collector. The stream's visitor must not come back, perhaps into another request.
+            return
+        current_visitor.reset(self._token)
+
+    def _is_in_stream(self) -> bool:
+        served = None if self._visitor is None else self._visitor.served()
+        return served is not None and served.is_answered
+
+
+def for_everybody() -> AbstractContextManager[None]:
+    """Let every read in the block ignore all conditions, even those on the node."""
+    return visiting(Everybody())
+
+
+def value_for_visitor(name: str, conditional: Conditional) -> Any:
+    """The value for the current visitor, if there is one."""
+    visitor = current_visitor.get()
+    if visitor is None:
+        return value_without_visitor(name, conditional)
+    return visitor.value_of(name, conditional)
+
+
+def value_without_visitor(name: str, conditional: Conditional) -> Any:
+    """Return the value when there is no visitor, so that only conditions on the node can hold.
+
+    A warning is logged once for conditions that need a request.
+    """
+    if _read_without_visitor.get(name) is not conditional:
+        _read_without_visitor[name] = conditional
+        log_unavailable(name, _request_only_attributes(conditional))
+    if conditional.for_nodes and is_node_built_in():
+        return Visitor().decide(name, conditional.for_nodes)[1]
+    if fragment_reads.get() is not None:  # for speed
+        note_for_fragment(name, conditional, conditional.value)
+    return conditional.value
+
+
+def _request_only_attributes(conditional: Conditional) -> frozenset[str]:
+    """Return the tested attributes that need a request: the site, and those from CONTEXT."""
+    tested = conditional.attributes
+    if get_config().context is None:
+        return tested & {"site"}
+    return (tested & {"site"}) | (tested - {*ATTRIBUTES, SHARE, WAFFLE_COOKIE})
