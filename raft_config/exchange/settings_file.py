@@ -23,8 +23,9 @@ from ..exceptions import InvalidImportError
 from ..schema import Conditional, SchemaError, Setting, present_names, resolve, shorten
 from ..schema.list_input import from_variable, takes_items
 from ..schema.list_syntax import in_quotes_if_needed, is_json
+from ..schema.stored_format import require_known_form, salt_in
 from ..schema.stored_values import marked_as_stored
-from ..schema.strict_json import require_json, require_known_form, salt_in, too_deep
+from ..schema.strict_json import require_json, too_deep
 from ..schema.text import is_typed_seconds
 
 EXPORT_FORMAT: Final = 1

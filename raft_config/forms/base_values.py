@@ -9,7 +9,7 @@ from django.utils.translation import gettext as _
 
 from ..live.setting_state import SettingState
 from ..schema import declared, display, own, shorten
-from ..schema.strict_json import parse_cases, typed_text
+from ..schema.stored_format import parse_cases, typed_text
 from ..writing.config_object import config
 from .list_differences import edits_of_list
 from .shown import Shown, decode_shown, shown_state

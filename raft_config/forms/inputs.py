@@ -21,7 +21,7 @@ from ..schema import Setting
 from ..schema.constance import StringSetting
 from ..schema.fields import add_missing_choices
 from ..schema.kinds import BUILTIN
-from ..schema.strict_json import UnreadableValue
+from ..schema.stored_format import UnreadableValue
 from ..schema.text import read_duration
 from .datetime_field import LocalDateTimeField
 from .media import is_editor, stand_in

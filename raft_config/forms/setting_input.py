@@ -16,7 +16,7 @@ from ..history import records
 from ..history.decoding import Change
 from ..live.setting_state import state_in
 from ..schema import label_of
-from ..schema.strict_json import UnreadableValue
+from ..schema.stored_format import UnreadableValue
 from ..state_machine import Origin
 from .base_values import BaseValue
 from .inputs import field_of, is_sent_as_shown

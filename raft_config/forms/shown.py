@@ -10,7 +10,8 @@ from typing import Any
 from ..live.setting_state import SettingState, state_in
 from ..schema import SchemaError, Setting
 from ..schema.encryption import token_of
-from ..schema.strict_json import MAX_INTEGER, parse_cases, parse_json
+from ..schema.stored_format import parse_cases
+from ..schema.strict_json import MAX_INTEGER, parse_json
 from .unreadable import decode_each, may_show
 
 

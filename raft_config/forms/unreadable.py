@@ -20,7 +20,7 @@ from ..schema.formatting import plain_in_words
 from ..schema.kinds import BUILTIN, ITEM_KINDS, Encoder, loaded_items
 from ..schema.list_syntax import in_quotes_if_needed
 from ..schema.masking import reveals_unknown
-from ..schema.strict_json import UnreadableValue, parse_cases
+from ..schema.stored_format import UnreadableValue, parse_cases
 from ..state_machine import has_conditions
 from .wrapped_fields import JSONTextField
 

@@ -12,7 +12,7 @@ from ..schema import Conditional, SchemaError
 from ..schema.conditions.comparisons import UNREADABLE
 from ..schema.conditions.segments import NamedList, bind
 from ..schema.kinds import loaded_items
-from ..schema.strict_json import parse_typed
+from ..schema.stored_format import parse_typed
 
 logger = logging.getLogger("raft_config")
 

@@ -26,7 +26,7 @@ from ..live.visitors import VISITOR_COOKIE, RequestVisitor, Visitor
 from ..process.forks import on_fork
 from ..schema import Conditional
 from ..schema.conditions.conditional import VisitorFacts
-from ..schema.strict_json import parse_cases
+from ..schema.stored_format import parse_cases
 from ..storage.buckets import CERTAIN, MARKS, Bucket, bucket_count
 from .clients import client_of
 from .shares import chance_of, watched_case

@@ -15,7 +15,7 @@ from django.utils.translation import gettext as _
 from ..live.rollout import Rollout, covers, finished, widened
 from ..schema import Conditional
 from ..schema.conditions.conditional import ALL, Condition, VisitorFacts, parse_condition
-from ..schema.strict_json import parse_cases
+from ..schema.stored_format import parse_cases
 
 Cases = Sequence[tuple[str, Any]]
 """Conditions with their values as they are stored. The last one gives the new value."""

@@ -46,20 +46,17 @@ from django.utils.translation import gettext_lazy as _
 from .. import schema  # submodules load on first use, not when settings.py is imported
 from ..exceptions import SchemaError, noop
 from .masking import MASK, without_value
-from .strict_json import (
+from .stored_format import (
     ROLLOUT,
     UnreadableValue,
-    has_translation,
     parse_cases,
-    parse_json,
     parse_typed,
-    plain_value,
-    require_json,
     require_known_form,
     require_known_rule,
     salt_in,
     typed_text,
 )
+from .strict_json import has_translation, parse_json, plain_value, require_json
 
 if TYPE_CHECKING:
     from typing_extensions import TypeVar

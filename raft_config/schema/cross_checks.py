@@ -20,7 +20,7 @@ from .declarations import declared
 from .declarative import Settings, attributes, registry
 from .masking import without_value
 from .resolution import own
-from .strict_json import UnreadableValue
+from .stored_format import UnreadableValue
 
 Values = Mapping[str, Any]
 Errors = dict[str, list[ValidationError]]

@@ -17,7 +17,8 @@ from typing import TYPE_CHECKING, Final
 
 from ..conf import MAKE_KEY, get_config, name_of
 from ..exceptions import SchemaError, noop
-from .strict_json import parse_typed, require_text, typed_text
+from .stored_format import parse_typed, typed_text
+from .strict_json import require_text
 
 if TYPE_CHECKING:
     from cryptography.fernet import Fernet

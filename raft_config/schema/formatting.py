@@ -36,8 +36,9 @@ from .masking import MASK, reveals_unknown
 from .resolution import own, setting_of
 from .setting import Setting
 from .shortening import shorten
+from .stored_format import UnreadableValue, parse_cases
 from .stored_values import read_stored
-from .strict_json import UnreadableValue, is_flat, parse_cases, parse_json, plain_value
+from .strict_json import is_flat, parse_json, plain_value
 from .text import amount_and_unit, clock, date_and_time, empty_word, write
 from .wording import isolated
 

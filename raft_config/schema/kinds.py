@@ -29,6 +29,7 @@ from .fields import (
     validate_colour,
 )
 from .files import FILES, FileField, ImageField, StoredFile, load_file
+from .stored_format import sorted_keys
 from .strict_json import (
     MAX_JSON_DEPTH,
     is_flat,
@@ -36,7 +37,6 @@ from .strict_json import (
     require_finite,
     require_integer,
     require_text,
-    sorted_keys,
 )
 from .text import as_site_datetime, in_utc
 

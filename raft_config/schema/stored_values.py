@@ -28,7 +28,7 @@ from ..exceptions import SchemaError, noop
 from ..state_machine import has_conditions
 from .conditions import Condition, Conditional, parse_condition
 from .setting import Setting
-from .strict_json import (
+from .stored_format import (
     StoredCondition,
     UnreadableValue,
     parse_cases,

@@ -19,7 +19,8 @@ from ...schema import SchemaError
 from ...schema.codec import validation_error
 from ...schema.conditions import Clause, Condition, parse_condition
 from ...schema.conditions.operators import ORDERS, TEXTS, pattern_of
-from ...schema.strict_json import StoredCondition, parse_json, reworded
+from ...schema.stored_format import StoredCondition, reworded
+from ...schema.strict_json import parse_json
 from ...schema.text import parse_decimal
 
 IF: Final = "if-"

@@ -19,7 +19,8 @@ from ...schema import MASK, Conditional, SchemaError, Setting, setting_of
 from ...schema.files import StoredFile
 from ...schema.formatting import described_text, json_value, written_text
 from ...schema.kinds import ITEM_KINDS
-from ...schema.strict_json import parse_typed, plain_value
+from ...schema.stored_format import parse_typed
+from ...schema.strict_json import plain_value
 from ...schema.text import write
 from ...writing.forecasting.differences import Difference
 from ...writing.planning.plan import ChangePlan

@@ -13,7 +13,7 @@ from operator import ge, gt, le, lt
 from typing import Final
 
 from ...exceptions import SchemaError, noop
-from ..strict_json import StoredCondition, reworded
+from ..stored_format import StoredCondition, reworded
 from .comparisons import Order, holds_in_any_reading, is_limit
 from .conditional import ALL, QUOTED, SHARE, Clause, Condition, parse_condition
 from .operators import COMPARISON_OF, NAMING, NEGATIONS, OPPOSITES, ORDERS, SUBSTRINGS

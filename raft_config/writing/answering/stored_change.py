@@ -15,7 +15,7 @@ from functools import cached_property
 
 from ...history import records
 from ...live.setting_state import SettingState, state_in
-from ...schema.strict_json import parse_typed
+from ...schema.stored_format import parse_typed
 from ...state_machine import Plan
 
 

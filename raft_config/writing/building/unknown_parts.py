@@ -11,8 +11,8 @@ from ...exceptions import InvalidCommandError, SchemaError, noop
 from ...live.setting_state import SettingState
 from ...schema import KINDS, declared
 from ...schema.encryption import token_of
+from ...schema.stored_format import UnreadableValue, parse_typed, unknown_form
 from ...schema.stored_values import marked_as_stored
-from ...schema.strict_json import UnreadableValue, parse_typed, unknown_form
 from ...state_machine import has_conditions
 
 

@@ -25,8 +25,8 @@ from ...schema.conditions.operators import TEXTS
 from ...schema.conditions.phrases import audience
 from ...schema.conditions.redundancy import redundant_rules
 from ...schema.resolution import declared_salt
+from ...schema.stored_format import UnreadableValue
 from ...schema.stored_values import rule_problems
-from ...schema.strict_json import UnreadableValue
 
 MAX_WARNINGS: Final = 5
 MAX_QUOTED: Final = 60

@@ -7,7 +7,7 @@ from typing import Any, NamedTuple
 from ...history.decoding import decode
 from ...schema import MASK, Conditional, declared, for_everybody
 from ...schema.encryption import STORED as ENCRYPTED
-from ...schema.strict_json import typed_text
+from ...schema.stored_format import typed_text
 
 
 class Difference(NamedTuple):

@@ -20,7 +20,7 @@ from ...schema import SchemaError, declared, present_names
 from ...schema.encryption import STORED as ENCRYPTED
 from ...schema.encryption import decrypt, needs_reencryption, sealed, token_of
 from ...schema.resolution import setting_of
-from ...schema.strict_json import parse_typed, typed_text, unknown_fields_in, with_fields
+from ...schema.stored_format import parse_typed, typed_text, unknown_fields_in, with_fields
 from ...state_machine import (
     Answer,
     ChangeRequest,

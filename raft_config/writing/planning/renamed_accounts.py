@@ -21,7 +21,8 @@ from ...schema import present_names, setting_of
 from ...schema.conditions.checks import distinct_conditions
 from ...schema.conditions.conditional import Clause, Condition, parse_condition
 from ...schema.conditions.operators import EQUALITIES
-from ...schema.strict_json import ROLLOUT, StoredCondition, parse_cases, parse_json, with_fields
+from ...schema.stored_format import ROLLOUT, StoredCondition, parse_cases, with_fields
+from ...schema.strict_json import parse_json
 from ...state_machine import Origin, Rewrite, State, has_conditions, is_internal, text_key
 from ...storage.state_machine import DatabaseMachine
 from ..building.command_builder import Author

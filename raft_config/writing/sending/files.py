@@ -17,7 +17,7 @@ from ...exceptions import InvalidCommandError, SchemaError, noop
 from ...models import Change, FileContent, PlanRecord, ScheduledChange, StoredValue
 from ...schema import declared
 from ...schema.files import forget_content, load_file, uploaded_content
-from ...schema.strict_json import parse_typed
+from ...schema.stored_format import parse_typed
 from ...state_machine import MachineCommand
 from ...storage.machines.file_contents import MACHINE
 

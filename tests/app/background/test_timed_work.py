@@ -13,7 +13,7 @@ from raft_config.conf import get_config
 from raft_config.models import StoredValue
 from raft_config.process.refresher import refresher_of
 from raft_config.schema import Setting
-from raft_config.schema.strict_json import salt_in
+from raft_config.schema.stored_format import salt_in
 
 from ...support.peers import SECRETS, URLS, eventually
 from ...support.single_node import failing_reads, let_a_second_pass, store

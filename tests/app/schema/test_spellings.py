@@ -12,7 +12,8 @@ from django.core.exceptions import ValidationError
 
 from raft_config.schema import Kind, SchemaError, Setting, declared, kinds, registry
 from raft_config.schema.kinds import MAX_EXPONENT, TYPE, VALUE
-from raft_config.schema.strict_json import is_same_value, typed_text
+from raft_config.schema.stored_format import typed_text
+from raft_config.schema.strict_json import is_same_value
 from raft_config.schema.text import parse_datetime, parse_duration
 
 SPELLINGS = {

@@ -12,7 +12,7 @@ from django.core.exceptions import ValidationError
 from raft_config import Conditional, Setting, config
 from raft_config.history import forecast, nearby, records
 from raft_config.live import setting_state
-from raft_config.schema.strict_json import typed_text
+from raft_config.schema.stored_format import typed_text
 from raft_config.state_machine import Command, State, apply
 from raft_config.writing.forecasting.change_effects import effects_of
 from raft_config.writing.forecasting.consequences import ConsequenceKind

@@ -10,7 +10,7 @@ from django.utils import timezone
 from raft_config import Conditional, Setting, approvals, config, proposals, rollouts
 from raft_config.admin.forms.merging import with_both_additions
 from raft_config.approvals.requests import differences_when_filed
-from raft_config.schema.strict_json import StoredCondition
+from raft_config.schema.stored_format import StoredCondition
 from raft_config.writing.planning.plan import ChangePlan
 from tests.app.admin.conftest import LIST, SCHEDULES, changed, text_of
 from tests.app.approvals.conftest import filed
