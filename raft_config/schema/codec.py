@@ -21,7 +21,7 @@ A setting may become secret later, or stop being secret, so both forms can alway
 
 Nothing here unpickles data or imports code. Only a project's own choices, form fields and
 validators may query the database, and only when a value is entered. Reads clean their values
-without the database (see `offline`).
+without the database (see `form_fields`).
 
 `DeclaredType`, `Codec` and `Cleaner` have one job each, and each uses only the classes before it.
 They share a file because every process imports all three, and each module adds to its start-up.
@@ -237,9 +237,9 @@ class DeclaredType(Generic[T]):
             builtin = schema.kinds.BUILTIN.values()
             if self.checks_items or any(self.kind.field is kind.field for kind in builtin):
                 return False
-            with schema.offline.refusing_queries():
+            with schema.form_fields.refusing_queries():
                 field = self.kind.field(nullable=False, required=False, help_text="", validators=[])
-        except schema.offline.QueryRefusedError:  # the field's class may still name the widget
+        except schema.form_fields.QueryRefusedError:  # its class may still name the widget
             widget = getattr(self.type, "widget", None)
             widget_class = widget if isinstance(widget, builtins.type) else type(widget)
             return issubclass(widget_class, forms.PasswordInput)
@@ -567,7 +567,10 @@ class Cleaner(Codec[T]):
 
     def _clean_without_database(self, value: Any) -> Any:
         if not schema.fields.are_lazy(self.choices):
-            with suppress(schema.offline.QueryRefusedError), schema.offline.refusing_queries():
+            with (
+                suppress(schema.form_fields.QueryRefusedError),
+                schema.form_fields.refusing_queries(),
+            ):
                 field = self._constant_field or self._field()
                 return self._clean_with_field(schema.form_fields.without_lazy_choices(field), value)
         if schema.form_fields.is_factory(self.type):

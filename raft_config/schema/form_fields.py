@@ -4,27 +4,32 @@ The field edits and cleans the values. The default determines how they are store
 encoded value names its type. A field whose values cannot be stored (a file or a model instance) is
 rejected.
 
-Every read needs the type, so it is determined with `sample_field`, which never queries the
-database.
+Reading a setting needs the type and default of every setting, and a custom form field may affect
+both. But reads also happen before the first `migrate` and in async code, where a query fails. So
+`sample_field` never gives the field the database, even if one is available, and the declarations
+mean the same in every process. A field's tables are queried only when a value is entered.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
 from dataclasses import replace
 from functools import partial
-from typing import Any, Final, TypeGuard, cast, get_origin
+from typing import TYPE_CHECKING, Any, Final, NoReturn, TypeGuard, cast, get_origin
 
 from django import forms
 from django.core.exceptions import ValidationError
+from django.db import connections
 from django.utils.translation import gettext_lazy as _
 
 from ..exceptions import SchemaError
 from .fields import SettingField, are_lazy, choice_keys, setting_field
 from .kinds import ITEM_KINDS, Kind, with_typed_items
-from .offline import QueryRefusedError, refusing_queries
 from .registry import KINDS, kind_of_value
+
+if TYPE_CHECKING:
+    from django.db.backends.base.base import BaseDatabaseWrapper
 
 Factory = Callable[[], forms.Field]
 
@@ -286,3 +291,48 @@ def cleaned_if_valid(factory: Factory, value: object) -> object:
         except QueryRefusedError:  # usually from a validator, which does not affect the type
             return field.to_python(value)
     return value
+
+
+# -- running a project's fields and validators without its database
+
+
+class QueryRefusedError(BaseException):
+    """Raised when code uses the database inside `refusing_queries`.
+
+    This is not an Exception, because a field that catches Exception might cache an empty list of
+    choices.
+    """
+
+
+class _NoConnection:
+    def __getattr__(self, name: str) -> NoReturn:
+        raise QueryRefusedError
+
+
+@contextmanager
+def refusing_queries() -> Iterator[None]:
+    """In this thread, any use of a database connection raises QueryRefusedError."""
+    before = _remove_connections()
+    stand_in: Any = _NoConnection()
+    for alias in connections:
+        connections[alias] = stand_in
+    try:
+        yield
+    finally:
+        _remove_connections()
+        for alias, connection in before.items():
+            connections[alias] = connection
+
+
+def _remove_connections() -> dict[str, BaseDatabaseWrapper]:
+    """Remove this thread's connections from `connections`, and return them by alias.
+
+    Looking up each alias would load its backend, even for a database that is never used.
+    """
+    existing = connections.all(initialized_only=True)
+    aliases = []
+    for alias in connections:
+        with suppress(AttributeError):  # this thread has not used that database
+            del connections[alias]
+            aliases.append(alias)
+    return dict(zip(aliases, existing, strict=True))
