@@ -5,6 +5,7 @@ from __future__ import annotations
 import ast
 import datetime as dt
 from datetime import timedelta
+from unittest import mock
 
 import pytest
 from django.utils import timezone
@@ -12,6 +13,7 @@ from django.utils import timezone
 from raft_config import config, history
 from raft_config.exceptions import ConflictError
 from raft_config.history import records
+from raft_config.management.cli import history as history_command
 from raft_config.schema import Setting
 from raft_config.writing.building.command_builder import Author
 from raft_config.writing.planning.plan import ChangePlan
@@ -394,3 +396,12 @@ def test_forced_undo_of_a_switch_off_keeps_the_later_value_as_it_says():
     with pytest.raises(ConflictError, match="keeps the present value"):
         config.revert(index)
     assert (run("revert", index, "--force").code, config.OPEN) == (0, False)
+
+
+def test_history_builds_no_json_that_it_does_not_print():
+    put("MAX_ITEMS=30")
+    with mock.patch.object(history_command, "pair_data", wraps=history_command.pair_data) as build:
+        run("history")
+        assert build.call_count == 0
+        run("history", "--json")
+        assert build.call_count == 1
