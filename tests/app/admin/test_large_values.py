@@ -1,0 +1,34 @@
+"""A value with thousands of parts is parsed once, however often a page needs it."""
+
+import json
+from collections import Counter
+from unittest import mock
+
+from raft_config import Setting, config
+from raft_config.schema import strict_json
+
+from .conftest import EDIT, changed
+
+PRICES = {f"article {number}": number for number in range(1000)}
+
+
+def test_save_parses_each_long_text_once(editor, update_raft_config):
+    update_raft_config(SETTINGS={"PRICES": Setting({"article": 1})})
+    config.set("PRICES", PRICES)
+    url = f"{EDIT}?name=PRICES"
+    new_prices = {**PRICES, "article 1": 99}
+    data = changed(editor.form(url), value__PRICES=json.dumps(new_prices))
+
+    with mock.patch.object(strict_json, "parse_unchecked", wraps=json.loads) as parse:
+        editor.post(url, data)
+
+    texts = [call.args[0] for call in parse.call_args_list]
+    counts = Counter(text for text in texts if "article 999" in text)
+    assert set(counts.values()) == {1}
+    assert new_prices == config.PRICES
+
+
+def test_each_caller_gets_its_own_copy():
+    text = json.dumps({"prices": PRICES})
+    strict_json.parse_json(text)["prices"].clear()
+    assert strict_json.parse_json(text) == {"prices": PRICES}
