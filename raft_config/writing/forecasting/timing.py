@@ -52,8 +52,11 @@ class NewValue:
         if self.end is None:
             return False
         start = self.start or 0
-        within = (other for other in self.timeline.plans if start < (other.start or 0) < self.end)
-        return any(not other.state.has_value_of(self.span.state) for other in within)
+        for other in self.timeline.plans:
+            starts_within = start < (other.start or 0) < self.end
+            if starts_within and not other.state.has_value_of(self.span.state):
+                return True
+        return False
 
     @property
     def returning_state(self) -> SettingState | None:

@@ -152,7 +152,9 @@ def scheduled_during(own: Span, timeline: Timeline) -> list[Span]:
 
 
 def _starts_during(span: Span, own: Span) -> bool:
-    return bool(span.schedule_id) and (own.until is None or (span.start or 0) < own.until)
+    if not span.schedule_id:
+        return False
+    return own.until is None or (span.start or 0) < own.until
 
 
 def _mentions(state: SettingState) -> set[Mention]:
