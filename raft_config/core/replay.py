@@ -10,7 +10,7 @@ leader, so it may hear of one log, and then receive another: a backup was restor
 
 from __future__ import annotations
 
-from .messages import AppendEntries
+from .messages import AppendEntries, Rest
 from .state import Lag, NodeState
 from .step_context import StepContext
 
@@ -33,13 +33,15 @@ def _has_all_that_is_committed(context: StepContext) -> bool:
     """Whether the request of this step shows that a new database has caught up."""
     state = context.state
     request = context.request
-    if request is None or not isinstance(request.message, AppendEntries):
+    if request is None or not isinstance(request.message, AppendEntries | Rest):
         return False
     message = request.message
+    # A leader that rests sends no other heartbeat, and has committed its whole log.
+    committed = message.last_log_index if isinstance(message, Rest) else message.leader_commit
     is_same_log = request.generation == state.configuration.generation
     # A leader knows the commit index only once it has committed an entry of its term (Raft §8).
-    is_of_this_term = context.term_at(message.leader_commit) == state.current_term
-    is_applied = message.leader_commit == state.last_applied
+    is_of_this_term = context.term_at(committed) == state.current_term
+    is_applied = committed == state.last_applied
     # Safety rests on this alone: older entries may name an earlier database as the only voter.
     has_joined = state.has_applied_its_joining
     return is_same_log and is_of_this_term and is_applied and has_joined

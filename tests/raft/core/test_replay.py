@@ -7,7 +7,7 @@ import pytest
 from raft_config.core import Configuration, Member
 from raft_config.core.events import AddLearner, Remove, TakeSnapshot, TransferLeadership
 from raft_config.core.log import Entry
-from raft_config.core.messages import AppendEntries, RequestVote, TimeoutNow
+from raft_config.core.messages import AppendEntries, RequestVote, Rest, TimeoutNow
 from raft_config.core.step_context import envelope_from
 
 from .build import follower
@@ -216,6 +216,13 @@ def test_node_stops_waiting_for_the_entries_of_a_former_cluster():
     node = joined_after_a_longer_log()
     hear(node, commit=2)
     assert (node.state.is_replaying, node.state.has_caught_up) == (False, True)
+
+
+@pytest.mark.parametrize(("last_log_index", "has_caught_up"), [(1, False), (2, True), (3, False)])
+def test_heartbeat_of_a_resting_leader_ends_the_wait_too(last_log_index, has_caught_up):
+    node = joined_after_a_longer_log()
+    node.receive("b", Rest(2, last_log_index, 2, interval_ms=5000), generation="restored")
+    assert node.state.has_caught_up is has_caught_up
 
 
 @pytest.mark.parametrize(
