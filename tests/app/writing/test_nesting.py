@@ -2,7 +2,8 @@
 
 import pytest
 
-from raft_config import config, proposals
+from raft_config import Setting, approvals, config, history, proposals
+from raft_config.exceptions import AwaitingApprovalError
 
 from ..admin.conftest import Browser
 from ..api.conftest import Api
@@ -66,3 +67,41 @@ def test_change_that_is_moved_into_a_longer_value_interrupts_it():
     later = config.set("FEE", 50, apply_at=at(10), expires_at=at(11))
     proposals.edit_schedule(later, apply_at=at(2), expires_at=at(3))
     assert timeline() == "is 20 until 2h, then 50 until 3h, then 20 until 9h, then 5."
+
+
+@pytest.fixture
+def request_and_approve(deploy, django_user_model):
+    """Files all these requests first, and then approves them in this order."""
+    deploy(FEE=Setting(5, approval=True))
+    ada = django_user_model.objects.create_superuser("ada")
+    bob = django_user_model.objects.create_superuser("bob")
+
+    def request_and_approve(*sales, order=list):
+        for value, start, end in sales:
+            times = {"apply_at": at(start), "expires_at": at(end)}
+            with pytest.raises(AwaitingApprovalError):
+                config.set("FEE", value, user=ada, comment="Sale", **times)
+        for request in order(approvals.open_requests()):
+            index = approvals.approve(request.number, user=bob)
+        return index
+
+    return request_and_approve
+
+
+@pytest.mark.parametrize("approved", [list, reversed])
+@pytest.mark.parametrize("requested", [list, reversed])
+def test_two_open_requests_nest_in_any_order(request_and_approve, requested, approved):
+    request_and_approve(*requested([(20, 1, 9), (50, 2, 3)]), order=approved)
+    assert (
+        timeline() == "is 5 until 1h, then 20 until 2h, then 50 until 3h, then 20 until 9h, then 5."
+    )
+
+
+def test_requested_value_for_the_same_period_ends_the_first(request_and_approve, wait):
+    request_and_approve((90, 1, 9))
+    request_and_approve((9, 1, 9))
+    wait(2)
+    (end,) = history.scheduled()
+    with approvals.without_approval("Sold out"):
+        proposals.end_now(end.schedule_id)
+    assert config.FEE == 5
