@@ -586,7 +586,8 @@ class Cleaner(Codec[T]):
 
     def _refuse_mask(self, value: object) -> None:
         """A script that reads a masked value and writes it back would destroy that value."""
-        if isinstance(value, str) and value.strip() == MASK and self.is_secret:
+        masks = (MASK, f'"{MASK}"')  # the second is what `jq` prints without -r
+        if isinstance(value, str) and value.strip() in masks and self.is_secret:
             message = _(
                 "This is only the mask that is shown in place of a secret. Give the real value, "
                 "or undo the change that replaced it."

@@ -64,6 +64,13 @@ def test_every_interface_refuses_it(name, editor, monkeypatch):
 
 
 @pytest.mark.parametrize("name", VALUES)
+def test_it_is_refused_with_the_quotes_of_json_too(name, monkeypatch):
+    printed = json.dumps(run("get", name, "--json").json["value"])
+    monkeypatch.setattr("sys.stdin", io.TextIOWrapper(io.BytesIO(f"{printed}\n".encode())))
+    assert REFUSAL in run("set", name, "-").error
+
+
+@pytest.mark.parametrize("name", VALUES)
 def test_import_refuses_it(name):
     for text, file_name in ((f"{name}={MASK}", ".env"), (json.dumps({name: MASK}), "a.json")):
         with pytest.raises(InvalidImportError, match=REFUSAL):
