@@ -102,8 +102,8 @@ def test_numbers_in_an_export_may_be_edited(imported):
 def test_prune_refuses_a_misspelt_name(imported):
     config.RATIO = 2.5
     problem = imported({"FEE": "3.00", "RATOI": 3}, prune=True)
-    assert "some names in the file are not settings (RATOI)" in problem
-    assert "Did you mean" in problem
+    assert "some names in the file are not settings (RATOI: Did you mean" in problem
+    assert "?." not in problem
     assert (2.5, Decimal("1.50")) == (config.RATIO, config.FEE)
 
 
