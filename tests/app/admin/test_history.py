@@ -524,3 +524,12 @@ def test_page_of_large_changes_ends_early_and_leads_to_the_older_ones(
     assert re.findall(r'id="index-(\d+)"', page) == [made[2], made[1]]
     older = re.search(r'href="([^"]*)" rel="next"', page)[1]
     assert re.findall(r'id="index-(\d+)"', markup_of(editor.get(HISTORY + older))) == [made[0]]
+
+
+def test_names_link_only_to_filters_that_work(editor, update_raft_config):
+    config.update({"LIMIT": 20, "LOOSE": 2})
+    update_raft_config(SETTINGS={"CAP": Setting(10, renamed_from="LIMIT")})
+    page = editor.get(HISTORY)
+    assert re.findall(r'href="(\?name=\w+)"', page.content.decode()) == ["?name=CAP"]
+    assert "LOOSE" in text_of(page)
+    assert "LIMIT" in editor.text(f"{HISTORY}?name=CAP")
