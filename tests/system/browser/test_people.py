@@ -48,7 +48,8 @@ def test_users_are_suggested_in_rules_and_in_the_lookup(ada):
     field.press("Tab")
     assert field.input_value() == "ann, northw"
     ada.page.get_by_label("Comparison").select_option("ends with")
-    assert field.get_attribute("data-raft-users") is None
+    assert [each.input_value() for each in field.all()] == ["ann", "northw"]
+    assert [each.get_attribute("data-raft-users") for each in field.all()] == [None, None]
     ada.press("Save")
 
     ada.goto("raft_config/storedvalue/lookup/")
