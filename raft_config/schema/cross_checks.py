@@ -49,6 +49,12 @@ class CrossChecks:
     def __bool__(self) -> bool:
         return bool(self._checks)
 
+    @property
+    def read_names(self) -> set[str]:
+        """The settings that any check has read so far."""
+        read = set().union(*(check.read_names for check in self._checks))
+        return read & declared().keys()
+
     def require_fit(self, changed: Values, in_force: Values, rolled_out: Values) -> None:
         """Raise ValidationError, keyed by setting name, if `changed` causes a problem.
 
@@ -97,6 +103,7 @@ class _Check:
         self._function = function
         self._results: dict[tuple[str, ...], dict[tuple[int, ...], _Result]] = defaultdict(dict)
         """By the names that the function has read, and then by the ids of their values."""
+        self.read_names: set[str] = set()
 
     def caused_errors(self, before: Values, after: Values) -> Errors:
         """The errors of `after`; none if `before` has the same ones for the same values."""
@@ -127,6 +134,8 @@ class _Check:
             self._function(_WatchedValues(values, read))
         except ValidationError as error:
             error.update_error_dict(errors)
+        finally:
+            self.read_names |= read
         names = tuple(sorted(read))
         result = _Result(errors, [values.get(name) for name in names])
         self._results[names][tuple(map(id, result.read_values))] = result

@@ -65,6 +65,32 @@ def test_work_does_not_grow_with_the_schedule(update_raft_config, clean, is_temp
     assert all(early)
 
 
+def test_clean_does_not_replay_a_schedule_that_it_ignores(update_raft_config):
+    update_raft_config(CLEAN=lambda values: values["LIMIT"])
+    schedule_hourly(range(1, 4))
+    assert work_of(lambda: config.set("LIMIT", 90)) == (0, 0)
+
+
+def test_clean_may_fail_for_values_that_never_meet(update_raft_config):
+    update_raft_config(CLEAN=lambda values: 1 / (values["LIMIT"] - values["FEE"]))
+    config.set("FEE", 6, apply_at=at(1))
+    config.set("LIMIT", 5, apply_at=at(2))
+    with pytest.raises(ZeroDivisionError):
+        config.set("LIMIT", 6, apply_at=at(3))
+
+
+def test_clean_follows_a_setting_that_it_reads_only_later(update_raft_config):
+    def clean(values):
+        if values["BANNER"] == "sale":
+            fee_is_within_limit(values)
+
+    update_raft_config(CLEAN=clean)
+    config.set("BANNER", "sale", apply_at=at(1))
+    config.set("LIMIT", 10, apply_at=at(2))
+    with pytest.raises(ValidationError, match="above LIMIT"):
+        config.set("FEE", 20)
+
+
 def test_log_warns_of_an_overlap_but_has_no_partial_timeline(caplog):
     schedule_hourly(range(1, 20))
     with caplog.at_level(logging.INFO, logger="raft_config"):
