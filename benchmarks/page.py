@@ -9,7 +9,7 @@ from __future__ import annotations
 import argparse
 import statistics
 import subprocess
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from contextlib import ExitStack
 from typing import NamedTuple
 
@@ -44,6 +44,8 @@ CONSTANCE_BACKEND = "constance.backends.database.DatabaseBackend"
 CONSTANCE_DATABASE_CACHE_BACKEND = "default"
 """
 BASELINE = "Django alone"
+APP = "raft_config"
+RIVAL = "constance and waffle, memory"
 CASES = ("sync anonymous", "sync logged-in", "async anonymous", "async logged-in")
 
 
@@ -61,11 +63,7 @@ def main() -> None:
     parser.add_argument("--requests", type=int, default=15)
     options = parser.parse_args()
     with new_project() as project, redis() as port, ExitStack() as stack:
-        variants = {
-            BASELINE: "",
-            "raft_config": OURS,
-            "constance and waffle, memory": PEERS + FROM_MEMORY,
-        }
+        variants = {BASELINE: "", APP: OURS, RIVAL: PEERS + FROM_MEMORY}
         if port is None:
             print("redis-server is not installed, so its rows are left out.")
         else:
@@ -96,6 +94,13 @@ def compare(
         ratio = statistics.median(costs[name].seconds / costs[BASELINE].seconds for costs in rounds)
         connections = statistics.mean(costs[name].connections for costs in rounds)
         print(f"  {name:30} {1000 * seconds:7.2f} ms {ratio:7.2f} {connections:12.2f}", flush=True)
+    share = added_seconds(rounds, APP) / added_seconds(rounds, RIVAL)
+    print(f"  {APP} adds {share:.0%} of what constance and waffle add from memory", flush=True)
+
+
+def added_seconds(rounds: Iterable[Mapping[str, Cost]], name: str) -> float:
+    """The median of what this site has needed more than Django alone."""
+    return statistics.median(costs[name].seconds - costs[BASELINE].seconds for costs in rounds)
 
 
 def serve(site: subprocess.Popen[str], case: str, requests: int) -> Cost:
