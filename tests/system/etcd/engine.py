@@ -29,6 +29,17 @@ def pytest_collection_modifyitems(config, items):
     config.hook.pytest_deselected(items=left_out)
 
 
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_call(item):
+    """Ask etcd once, as a driver does at its start. Until then, the node knows no values."""
+    from raft_config.conf import get_config  # noqa: PLC0415 - only after Django is set up
+    from raft_config.node.node import get_node  # noqa: PLC0415 - likewise
+
+    has_database = item.get_closest_marker("django_db") or "transactional_db" in item.fixturenames
+    if has_database and get_config().engine == "etcd":
+        get_node().pull()
+
+
 @pytest.fixture(autouse=True)
 def engine(tmp_path_factory, monkeypatch):
     from raft_config.conf import loader  # noqa: PLC0415 - before Django is set up it cannot be
