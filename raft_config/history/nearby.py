@@ -15,13 +15,14 @@ from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from typing import Final, NamedTuple
 
-from ..state_machine import AnyCommand, Command, Scheduled, Value, is_off
+from ..live.setting_state import SettingState
+from ..state_machine import AnyCommand, Command, Scheduled
 
 SHORT_SCHEDULE: Final = 12
 """A setting with at most so many rows keeps them all."""
 
 
-class Period(NamedTuple):
+class Interval(NamedTuple):
     """A stretch of time, including both ends."""
 
     start: float
@@ -31,28 +32,30 @@ class Period(NamedTuple):
         return _start_of(row) <= self.end and self.start <= _end_of(row)
 
 
-def period_of(command: AnyCommand) -> Period | None:
+def period_of(command: AnyCommand) -> Interval | None:
     """The period of a new scheduled change; None for a command that may matter at any time."""
     if not isinstance(command, Command) or command.apply_at is None:
         return None
     if command.replaces or command.resumes or command.returns or command.switch:
         return None
-    return Period(command.apply_at, command.expires_at or math.inf)
+    return Interval(command.apply_at, command.expires_at or math.inf)
 
 
-def widened(period: Period, rows: Iterable[Scheduled]) -> Period:
+def widened(period: Interval, rows: Iterable[Scheduled]) -> Interval:
     """Add the periods of the values that a change during `period` could cut short."""
     start, end = period
     for row in filter(period.touches, rows):
         start = min(start, _start_of(row))
         end = max(end, _end_of(row))
-    return Period(start, end)
+    return Interval(start, end)
 
 
-def nearby_rows(rows: Sequence[Scheduled], stored: Value | None, period: Period) -> list[Scheduled]:
+def nearby_rows(
+    rows: Sequence[Scheduled], state: SettingState, period: Interval
+) -> list[Scheduled]:
     """Those of one setting's rows that decide its values during `period`."""
     # While a setting is switched off, any row may alter what visitors get; see `ends_while_off`.
-    if len(rows) <= SHORT_SCHEDULE or (stored and is_off(stored.text)):
+    if len(rows) <= SHORT_SCHEDULE or state.is_off:
         return list(rows)
     period = widened(period, rows)
     nearby = [row for row in rows if row.end_of or period.touches(row)]

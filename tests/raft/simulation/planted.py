@@ -414,7 +414,7 @@ BUGS = [
     Bug(
         "after a rest, only the first follower asks the leader",
         rest._send_wake_ups,
-        "(tell_all or peer == state.leader_id)",
+        "tell_all or peer == state.leader_id",
         "tell_all",
         rests=True,
         seeds=60,
