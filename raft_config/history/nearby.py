@@ -16,7 +16,7 @@ from collections.abc import Iterable, Sequence
 from typing import Final, NamedTuple
 
 from ..live.setting_state import SettingState
-from ..state_machine import AnyCommand, Command, Scheduled
+from ..state_machine import AnyCommand, Command, Scheduled, is_end
 
 SHORT_SCHEDULE: Final = 12
 """A setting with at most so many rows keeps them all."""
@@ -58,8 +58,8 @@ def nearby_rows(
     if len(rows) <= SHORT_SCHEDULE or state.is_off:
         return list(rows)
     period = widened(period, rows)
-    nearby = [row for row in rows if row.end_of or period.touches(row)]
-    permanent = [row for row in rows if not (row.end_of or row.expires_at)]
+    nearby = [row for row in rows if is_end(row) or period.touches(row)]
+    permanent = [row for row in rows if not (is_end(row) or row.expires_at)]
     earlier = [row for row in permanent if row.apply_at < period.start]
     if earlier:
         nearby.append(max(earlier, key=lambda row: (row.apply_at, row.schedule_id)))
@@ -76,7 +76,7 @@ def rows_by_name(rows: Iterable[Scheduled]) -> dict[str, list[Scheduled]]:
 
 def _start_of(row: Scheduled) -> float:
     """The end of a temporary value stands for that value, which has started already."""
-    return 0 if row.end_of else row.apply_at
+    return 0 if is_end(row) else row.apply_at
 
 
 def _end_of(row: Scheduled) -> float:

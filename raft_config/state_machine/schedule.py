@@ -55,7 +55,12 @@ Pending = PlannedChange | TemporaryEnd | ChangeRequest | ChangePart
 
 def is_end(stored: Scheduled) -> bool:
     """Whether the row is the end of a temporary value."""
-    return isinstance(read_scheduled(stored), TemporaryEnd)
+    return bool(stored.end_of) and isinstance(read_scheduled(stored), TemporaryEnd)
+
+
+def is_request(stored: Scheduled) -> bool:
+    """Whether the row is a request for approval. This does not decode it."""
+    return stored.is_request
 
 
 def is_missed(stored: Scheduled, now: float) -> bool:
