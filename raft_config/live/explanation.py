@@ -307,7 +307,9 @@ def _is_unknown(attribute: str, visitor: Visitor) -> bool:
 
 def _unavailable(attributes: set[str]) -> _ConditionCheck:
     if "user" in attributes:
-        return _ConditionCheck(None, _("it depends on the username, which may not be this address"))
+        return _ConditionCheck(
+            None, _("it depends on the username, which might differ from this address")
+        )
     missing = ", ".join(f"{name}=…" for name in sorted(attributes))
     return _ConditionCheck(None, _("add %s to find out") % missing)
 

@@ -82,7 +82,7 @@ def _whether_to_stop_voter(overview: ClusterOverview, seen: MemberOverview) -> s
     if seen.node_id != overview.leader_id:
         return _("Yes")
     if not overview.possible_leaders - {seen.node_id}:
-        return _("No, no other node is ready to lead.")
+        return _("No: the other nodes are not ready to lead.")
     return _("Yes, another one will lead.")
 
 

@@ -252,7 +252,7 @@ def shares_removed_by_guard(name: str, rollout: Rollout) -> str:
     audiences = [audience(parse_condition(condition), MAX_QUOTED) for condition, _value in removed]
     if before.setting and before.setting.is_secret:  # its rules are masked too
         audiences = [_("some visitors")]
-    text = _("The new value is also taken from an earlier share: %(condition)s.")
+    text = _("An earlier share loses the new value too: %(condition)s.")
     return text % {"condition": shorten(", ".join(audiences), MAX_AUDIENCES)}
 
 

@@ -142,7 +142,7 @@ def test_leader_is_not_safe_to_stop_while_no_other_node_may_lead(node, obstacle)
         "All 3 nodes agree. If the leader fails, no other node is ready to take over."
     )
     advice = [headlines.whether_to_stop(found, member) for member in found.nodes]
-    assert advice == ["No, no other node is ready to lead.", "Yes", "Yes"]
+    assert advice == ["No: the other nodes are not ready to lead.", "Yes", "Yes"]
 
 
 @pytest.mark.parametrize(("members", "drained"), [("abc", "c"), ("abcde", "cde")])
