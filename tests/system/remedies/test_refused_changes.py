@@ -130,13 +130,13 @@ def test_switch_off_takes_a_feature_from_those_whom_a_new_value_leaves_it(shared
 
 @pytest.mark.follows("Two [plans]")
 def test_plan_that_another_one_ends_is_edited(shared: Cluster) -> None:
-    change(shared, "set", "BANNER=Flash", "--apply-at=+2h", "--expires-at=+3h")
+    change(shared, "set", "BANNER=Flash", "--apply-at=+2h", "--expires-at=+12h")
     answer = change(shared, "set", "BANNER=Weekend", "--apply-at=+1h", "--expires-at=+9h")
     assert "The value Weekend of BANNER was to last until" in answer
-    weekend, _flash = json.loads(show(shared, "schedule", "--json"))
-    assert "was to last" not in change(shared, "edit", str(weekend["id"]), "--apply-at=+4h")
+    _weekend, flash = json.loads(show(shared, "schedule", "--json"))
+    assert "was to last" not in change(shared, "edit", str(flash["id"]), "--apply-at=+10h")
     spans = json.loads(show(shared, "timeline", "BANNER", "--json"))["BANNER"]
-    assert [span["value"] for span in spans[1::2]] == ["Flash", "Weekend"]
+    assert [span["value"] for span in spans[1::2]] == ["Weekend", "Flash"]
     for plan in json.loads(show(shared, "schedule", "--json")):
         change(shared, "cancel", str(plan["id"]))
 
