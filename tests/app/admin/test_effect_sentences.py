@@ -149,3 +149,9 @@ def test_switch_off_warns_that_a_rollout_waits():
     rollouts.start("LIMIT", 50, [("10 %", "1d")])
     switch_off = preview_of(plan_switch("LIMIT", off=True))
     assert switch_off.warnings == ["The roll-out of LIMIT waits until it is resumed."]
+
+
+def test_previews_with_other_times_have_other_fingerprints():
+    periods = [(1, 2), (1, 3), (2, 3), (1, None)]
+    fingerprints = {preview(start, end, LIMIT=20).fingerprint() for start, end in periods}
+    assert len(fingerprints) == len(periods)

@@ -238,6 +238,16 @@ def test_node_that_cannot_read_its_settings_serves_no_defaults(monkeypatch):
         assert (ask(key).status_code, ask(key).json()["errorCode"]) == (500, "GENERAL")
 
 
+def test_node_without_values_answers_a_client_that_may_see_none(monkeypatch, update_raft_config):
+    def fail(*_):
+        raise OperationalError
+
+    update_raft_config(SETTINGS={"SENDER": SETTINGS["SENDER"]})
+    monkeypatch.setattr("raft_config.storage.queries.stored_settings", fail)
+    state.forget()
+    assert ask().json() == {"flags": []}
+
+
 @pytest.mark.slow
 @pytest.mark.usefixtures("service")
 def test_python_client_reads_each_type(server, request):

@@ -172,3 +172,15 @@ def test_new_key_has_the_type_of_the_others_although_one_is_empty(nothing):
 def test_number_beside_a_decimal_in_a_pair_stays_an_int():
     tiers = Setting([[0, Decimal(9)]])
     assert repr(tiers.parse("[[10, 8]]")) == "[[10, 8]]"
+
+
+@pytest.mark.parametrize("other", ["none", {"a": 1}, 7])
+def test_value_in_the_place_of_a_list_is_not_taken_apart(other):
+    setting = Setting({"fees": [Decimal(1)]})
+    assert setting.clean_json({"fees": other}) == {"fees": other}
+
+
+def test_only_a_nullable_dict_may_be_left_empty():
+    assert Setting(None, type=dict[str, Decimal]).parse("") is None
+    with pytest.raises(ValidationError):
+        INFERRED.parse("null")
