@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import shlex
 import subprocess
 import sys
@@ -21,6 +22,11 @@ SERVERS = {
     "tests/mysql.sh": {"RAFT_CONFIG_TEST_DB": "mysql", "MYSQL_UNIX_PORT": "raft_config_"},
 }
 """What these scripts export. No server has to run while tests are collected."""
+
+NEEDS_NEWER_PYTHON = (
+    "tests/app/live/test_new_threads.py::test_app_does_that_by_itself_where_threads_inherit"
+)
+"""Pytest leaves it out before Python 3.14. nox runs it with the newest Python."""
 
 
 def make_variable(name):
@@ -44,6 +50,12 @@ def calls_of_pytest():
             words = output_of("bash", "-c", f"printf '%s\\n' {arguments}").splitlines()
             calls[tuple(environment.items())].append(words)
     return calls
+
+
+def files_that_nox_runs():
+    script = (ROOT / ".ci" / "run").read_text()
+    arguments = re.search(r"^sensitive=\((.*?)\)$", script, re.DOTALL | re.MULTILINE)[1]
+    return output_of("bash", "-c", f"words=({arguments}); echo ${{words[@]}}").split()
 
 
 def output_of(*command, **options):
@@ -70,6 +82,8 @@ def test_each_test_runs_somewhere():
     )
     seen |= set(collected((), [["tests"]])["seen"])  # also those of folders that no call names
     assert any(test.startswith("tests/system/remedies/") for test in seen)
+    if NEEDS_NEWER_PYTHON.partition("::")[0] in files_that_nox_runs():
+        run.add(NEEDS_NEWER_PYTHON)
     assert not seen - run, "Add these to .ci/more:\n" + "\n".join(sorted(seen - run))
 
 
