@@ -9,6 +9,8 @@ from raft_config.core.events import Wake
 from .invariants import require
 from .world import SimNode, World
 
+LONGEST_REPAIR_SECONDS = 120.0
+
 
 def check_rest(world: World) -> None:
     """Let the cluster rest; then cut a follower off, or stop the leader."""
@@ -19,10 +21,7 @@ def check_rest(world: World) -> None:
     leader = world.leader()
     require(leader is not None, "No leader in a calm world", world.now)
     assert leader is not None
-    settings = world.knobs.settings
-    for _ in range(2):  # the operator may still be adding a node
-        followers = _followers(world, leader)
-        world.run_for(2 * (settings.rest_interval_seconds + settings.election_timeout_seconds))
+    followers = _wait_until_idle(world, leader)
     configuration = leader.node.state.configuration
     if not followers:
         return
@@ -34,6 +33,22 @@ def check_rest(world: World) -> None:
         _check_cut_off_follower(world, leader, world.rest_rng.choice(voters))
     else:
         _check_failover(world, leader, voters)
+
+
+def _wait_until_idle(world: World, leader: SimNode) -> list[SimNode]:
+    """Wait until the members have long been the same, and return the followers.
+
+    The operator may still be replacing a wiped node, and each of those steps wakes the cluster.
+    """
+    settings = world.knobs.settings
+    deadline = world.now + LONGEST_REPAIR_SECONDS
+    while True:
+        configuration = leader.node.state.configuration
+        followers = _followers(world, leader)
+        world.run_for(2 * (settings.rest_interval_seconds + settings.election_timeout_seconds))
+        if leader.node.state.configuration == configuration:
+            return followers
+        require(world.now < deadline, "The members keep changing in a calm world", world.now)
 
 
 def _followers(world: World, leader: SimNode) -> list[SimNode]:
