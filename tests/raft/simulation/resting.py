@@ -9,7 +9,7 @@ from raft_config.core.events import Wake
 from .invariants import require
 from .world import SimNode, World
 
-LONGEST_REPAIR_SECONDS = 120.0
+LONGEST_REPAIR_SECONDS = 60.0
 
 
 def check_rest(world: World) -> None:
@@ -17,11 +17,16 @@ def check_rest(world: World) -> None:
     for sim in world.nodes.values():  # with a clock that runs fast, a follower never waits enough
         shown, sim.clock_rate = sim.now, 1.0
         sim.clock_offset = shown - world.now
+    # The operator may begin to replace a wiped node only now, and each such step wakes the cluster.
+    _run_until(world, lambda: not world.wiped, LONGEST_REPAIR_SECONDS, "A node is not replaced")
     world.run_for(world.knobs.longest_delay_seconds + 5)  # late messages, scheduled changes
     leader = world.leader()
     require(leader is not None, "No leader in a calm world", world.now)
     assert leader is not None
-    followers = _wait_until_idle(world, leader)
+    settings = world.knobs.settings
+    for _ in range(2):  # the operator may still be adding a node
+        followers = _followers(world, leader)
+        world.run_for(2 * (settings.rest_interval_seconds + settings.election_timeout_seconds))
     configuration = leader.node.state.configuration
     if not followers:
         return
@@ -33,22 +38,6 @@ def check_rest(world: World) -> None:
         _check_cut_off_follower(world, leader, world.rest_rng.choice(voters))
     else:
         _check_failover(world, leader, voters)
-
-
-def _wait_until_idle(world: World, leader: SimNode) -> list[SimNode]:
-    """Wait until the members have long been the same, and return the followers.
-
-    The operator may still be replacing a wiped node, and each of those steps wakes the cluster.
-    """
-    settings = world.knobs.settings
-    deadline = world.now + LONGEST_REPAIR_SECONDS
-    while True:
-        configuration = leader.node.state.configuration
-        followers = _followers(world, leader)
-        world.run_for(2 * (settings.rest_interval_seconds + settings.election_timeout_seconds))
-        if leader.node.state.configuration == configuration:
-            return followers
-        require(world.now < deadline, "The members keep changing in a calm world", world.now)
 
 
 def _followers(world: World, leader: SimNode) -> list[SimNode]:
