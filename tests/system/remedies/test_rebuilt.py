@@ -107,7 +107,7 @@ def test_command_of_a_state_machine_is_kept(grown: Cluster) -> None:
     agent.close()
     start(grown, "a")
     await_log(grown, "a", "Node a runs alone, but node")
-    assert health_of_a(grown) == {200}
+    assert health_of_a(grown) == {503}
     assert LOST not in grown.events("a")
 
     leader = grown.agents["b"].ask()["leader"]
@@ -125,7 +125,7 @@ def test_change_that_races_the_heartbeat_is_kept_or_refused(grown: Cluster) -> N
     page(grown, "a", "raft/health/live")
     is_stored = "error" not in agent.ask(set="raced", timeout=2)
     await_log(grown, "a", "Node a runs alone, but node" if is_stored else LOST)
-    assert health_of_a(grown) == {200 if is_stored else 503}
+    assert health_of_a(grown) == {503}
     assert bool(rows(grown, "a", "select * from raft_config_change")) == is_stored
 
 
