@@ -155,6 +155,7 @@ def test_rules_and_times_return_after_a_review_also_of_a_corrected_form(tab, adm
         tab.follow(REVIEW)
     tab.navigate("history.back()")
     tab.follow(SAVE)
+    tab.follow(SAVE)  # the admin has asked, because the new rule outranks the one for staff
     (scheduled,) = current_state("LIMIT").planned
     assert scheduled.sets.given == Conditional(5, {"user is admin": 10, "staff": 20})
 
