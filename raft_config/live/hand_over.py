@@ -20,9 +20,9 @@ import asyncio
 import logging
 import os
 import threading
-from collections.abc import Callable, Coroutine, Iterator
+from collections.abc import Callable, Coroutine
 from concurrent.futures import Executor, Future
-from contextlib import ExitStack, closing, contextmanager, suppress
+from contextlib import ExitStack, closing, suppress
 from contextvars import Context, copy_context
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final, TypeVar
@@ -72,15 +72,14 @@ class Lookups:
         self._in_request = in_request
         self._streams = streams
         self._has_timed_out = False
-        self._last_turn: threading.Event | None = None
-        """Set when the request's thread gets to the last lookup, even a withdrawn one."""
+        self._is_queued = False
+        """Whether the request's thread has yet to get to the last lookup, even a withdrawn one."""
 
     def call(self, function: Callable[..., Result], *arguments: Any) -> Result:
         """Call the function where it may query. Raises its errors, or TimeoutError."""
         if not _needs_thread():
             if self._streams is not None and self._streams.is_streaming:
-                with _sparing_connections(self._streams):
-                    return function(*arguments)
+                return _call_sparing_connections(partial(function, *arguments), self._streams)
             return self._call_here(function, *arguments)
         try:
             return self._hand_over(partial(function, *arguments))
@@ -124,23 +123,22 @@ class Lookups:
         return self._in_new_thread(function)
 
     def _may_use_sync_thread(self) -> bool:
-        if self._last_turn is not None and not self._last_turn.is_set():
+        if self._is_queued:
             return False
         return (self._in_request or connection_belongs_to_test()) and has_own_sync_thread()
 
     def _in_sync_thread(self, function: Callable[[], Result]) -> Result:
-        call = Call(_sparing_connections(self._streams)(function))
+        call = Call(partial(_call_sparing_connections, function, self._streams))
         claim = threading.Lock()  # the thread takes it to begin the call, or we do to withdraw it
-        turn = threading.Event()
-        self._last_turn = turn
+        self._is_queued = True
 
         def call_unless_withdrawn() -> None:
             is_claimed = claim.acquire(blocking=False)
-            turn.set()
+            self._is_queued = False
             if is_claimed:
                 call()
 
-        with closing(sync_to_async(call_unless_withdrawn)()) as coroutine:
+        with closing(_call_in_sync_thread(call_unless_withdrawn)) as coroutine:
             try:
                 _submit(coroutine)
             except RuntimeError as error:  # the sync thread has ended, or runs this very loop
@@ -182,6 +180,11 @@ class _NewThread(Executor):
         future: Future[Any] = Future()
         start_thread("raft-query", lambda: future.set_result(function(*args, **options)))
         return future
+
+
+@sync_to_async
+def _call_in_sync_thread(function: Callable[[], None]) -> None:
+    function()
 
 
 def _submit(coroutine: Coroutine[Any, Any, None]) -> None:
@@ -229,12 +232,13 @@ def _is_tied_to_event_loop(error: Exception) -> bool:
     return "event loop" in str(error)  # asyncio has no class for this error
 
 
-@contextmanager
-def _sparing_connections(streams: StreamGuard | None) -> Iterator[None]:
+def _call_sparing_connections(
+    function: Callable[[], Result], streams: StreamGuard | None
+) -> Result:
     """Use a connection of our own, rather than take one from a pool or open one for a stream."""
     with ExitStack() as stack:
         for alias, entry in connections.settings.items():
             should_spare = has_pool(entry) or (streams is not None and streams.should_spare(alias))
             if should_spare and connections[alias].connection is None:
                 stack.enter_context(own_connection(alias))
-        yield
+        return function()

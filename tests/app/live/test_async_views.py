@@ -106,13 +106,13 @@ def test_view_sees_the_user_in_the_transaction_of_a_test(give_flag, serve, ada, 
 
 def test_groups_of_an_anonymous_visitor_need_no_other_thread(give_flag, serve, monkeypatch, caplog):
     give_flag("group is beta")
-    monkeypatch.delattr(hand_over, "sync_to_async")
+    monkeypatch.delattr(hand_over, "_submit")
     assert (serve(), caplog.text) == (False, "")
 
 
 def test_sync_code_looks_up_the_visitor_by_itself(give_flag, ada, monkeypatch):
     give_flag("group is beta")
-    monkeypatch.delattr(hand_over, "sync_to_async")
+    monkeypatch.delattr(hand_over, "_submit")
     assert config.context(user=ada).BETA is True
 
 
@@ -196,7 +196,7 @@ def test_awaited_or_anonymous_user_needs_no_thread(give_flag, serve, ada, monkey
         return config.BETA, request.user.username
 
     give_flag("user is not bob")
-    monkeypatch.delattr(hand_over, "sync_to_async")
+    monkeypatch.delattr(hand_over, "_submit")
     assert serve(view, user=ada if name else None) == (True, name)
 
 
