@@ -127,5 +127,5 @@ EVENTS = [
     Fault("compose run", one_off_containers),
     Fault("new containers", new_containers),
     Fault("swapped addresses", swapped_addresses),
-    Fault("lost volume", lost_volume),
+    Fault("lost volume", lost_volume, empties_a_node=True),
 ]

@@ -61,7 +61,12 @@ def fatal_command(cluster: FaultyCluster) -> Iterator[Proof]:
     assert cluster.manage(longest, "raft_skip", str(index), "--yes")
 
 
-@fault("table of a state machine edited on one node", seconds=1, excused="has another state")
+@fault(
+    "table of a state machine edited on one node",
+    seconds=1,
+    empties_a_node=True,
+    excused="has another state",
+)
 def table_edited(cluster: FaultyCluster) -> Iterator[Proof]:
     """The leader finds it although commands never stop, and the node is replaced."""
     edited = random.choice(cluster.followers())

@@ -63,7 +63,7 @@ def member_added_and_removed(cluster: FaultyCluster) -> Iterator[Proof]:
     cluster.forget(newcomer)
 
 
-@fault("dead member replaced, under loss", seconds=1)
+@fault("dead member replaced, under loss", seconds=1, empties_a_node=True)
 def member_replaced(cluster: FaultyCluster) -> Iterator[Proof]:
     """A machine is lost; it is removed, and another one joins under its name."""
     with ruled(cluster, cluster.all_pairs(), BAD):

@@ -15,7 +15,12 @@ FIRST = "a"
 MEMBERS = "select node_id from raft_config_member"
 
 
-@fault("first node replaced, and cut off while it catches up", seconds=6, grown=True)
+@fault(
+    "first node replaced, and cut off while it catches up",
+    seconds=6,
+    grown=True,
+    empties_a_node=True,
+)
 def first_node_replaced(cluster: FaultyCluster) -> Iterator[Proof]:
     """The entries that it has by then name it as the only voter. It must not elect itself."""
     others = [node_id for node_id in cluster.node_ids if node_id != FIRST]

@@ -40,6 +40,8 @@ class Fault:
     """Whether the cluster must have begun as a single site, and still have the log of that time."""
     postgres: bool = False
     """Whether there is such a fault on PostgreSQL alone."""
+    empties_a_node: bool = False
+    """Whether a node starts with a new database. Its pages answer 503 until it has the values."""
     excused: str = ""
     """What logs may say with a traceback while it lasts, because it is the truth."""
 

@@ -13,7 +13,7 @@ from .clients import Clients
 from .observed import ObservedCluster
 from .registers import REGISTERS
 from .tickets import COUNTS, counted
-from .visitors import SHEET, Visitors, middle
+from .visitors import COLOUR, SHEET, SHOWN, Visitors, middle
 from .watch import Watch
 
 CLIENTS = 6
@@ -24,6 +24,9 @@ HEALED_SECONDS = 30.0
 """Within so many seconds of healing all nodes must be equal."""
 
 WARM_UP_SECONDS = 120.0
+
+NO_VALUES = "UnavailableError: The settings cannot be read, because this node has not received them"
+"""What Django logs for each page of a node with a new database."""
 
 
 @dataclass(slots=True)
@@ -61,7 +64,13 @@ def make_run(cluster: ObservedCluster, fault: Fault, *, clients: int = CLIENTS) 
     run = Run(fault.name, cluster.database)
     begun_at = time.monotonic()
     team = _prepared(cluster)
-    visitors = Visitors(team.urls, certificate=cluster.certificate)
+    _store_colour(team)
+    visitors = Visitors(
+        team.urls,
+        shown={**SHOWN, SHEET: (COLOUR,)},
+        may_be_refused=fault.empties_a_node,
+        certificate=cluster.certificate,
+    )
     with Watch(cluster) as watch:
         with team.at_work(clients), visitors.at_work():
             wait_for(lambda: team.succeeded() >= BEFORE, WARM_UP_SECONDS)
@@ -77,7 +86,8 @@ def make_run(cluster: ObservedCluster, fault: Fault, *, clients: int = CLIENTS) 
         cluster.wait_for_late_messages()
         watch.look()
     _read_once_more(team)
-    run.violations += [*watch.violations, *verdict.violations(cluster, team, excused=fault.excused)]
+    run.violations += watch.violations
+    run.violations += verdict.violations(cluster, team, excused=_excused_in_logs(fault))
     run.violations += visitors.wrong[:3]
     run.ok_since = _ok_since(team, begun_hurting_at)
     _fill_in_pages(run, visitors, hurt_at, healed_at)
@@ -98,6 +108,22 @@ def _prepared(cluster: ObservedCluster) -> Clients:
         wait_for(lambda: session.put(url, json={"value": verdict.CARD_KEY}, timeout=10).ok)
     team.tickets_before = {machine: max(counted(cluster, machine).values()) for machine in COUNTS}
     return team
+
+
+def _store_colour(team: Clients) -> None:
+    """Let every node show a stored value, so that a page with the default is wrong."""
+    with team.session() as session:
+        api_url = f"{next(iter(team.urls.values()))}api/settings/ACCENT_COLOUR/"
+        wait_for(lambda: session.put(api_url, json={"value": COLOUR}, timeout=10).ok)
+        for url in team.urls.values():
+            wait_for(lambda url=url: COLOUR in session.get(f"{url}{SHEET}", timeout=10).text)
+
+
+def _excused_in_logs(fault: Fault) -> str:
+    patterns = [fault.excused] if fault.excused else []
+    if fault.empties_a_node:
+        patterns.append(NO_VALUES)
+    return "|".join(patterns)
 
 
 def _read_once_more(team: Clients) -> None:

@@ -51,12 +51,14 @@ class Visitors:
         pages: Sequence[str] = (SHEET,),
         *,
         shown: Mapping[str, Sequence[str]] = SHOWN,
+        may_be_refused: bool = False,
         pause_seconds: float = 0.05,
         certificate: Path | None = None,
     ) -> None:
         self._urls = urls
         self._pages = pages
         self._shown = shown
+        self._may_be_refused = may_be_refused
         self._pause_seconds = pause_seconds
         self._certificate = certificate
         self._ends = threading.Event()
@@ -64,7 +66,7 @@ class Visitors:
         self.wrong: list[str] = []
         """What was answered, and should not have been."""
         self.unanswered: list[str] = []
-        """Where nobody answered: a web server may be dead, or stand still."""
+        """Where no page came: a web server may be dead or stand still, or lack the values."""
 
     @contextmanager
     def at_work(self) -> Iterator[None]:
@@ -107,6 +109,10 @@ class Visitors:
             self.unanswered.append(f"{url}{page}: {error!r}")
             return None
         took = time.perf_counter() - begun_at
+        is_refused = page != PLAIN and response.status_code == requests.codes.unavailable
+        if is_refused and self._may_be_refused:
+            self.unanswered.append(f"{url}{page}: {response.status_code}")
+            return None
         is_right = any(marker in response.text for marker in self._shown[page])
         if response.status_code != requests.codes.ok or not is_right:
             self.wrong.append(f"{url}{page}: {response.status_code} {response.text[:200]}")
