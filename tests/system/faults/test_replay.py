@@ -37,6 +37,7 @@ NODE, LOG, ANSWERED = "raft_config_node", "raft_config_logentry", "raft_config_a
 NOT_COMPARED = {
     *("raft_config_event", "raft_config_sample", "sqlite_sequence"),  # the journal, for people
     *(LOG, "raft_config_snapshot", "raft_config_snapshotchunk"),  # see `_not_answered`
+    "raft_config_machinedigest",  # taken at the present index whenever a peer asks
 }
 POSITIONS = {
     *("last_log_index", "last_log_term", "commit_index", "last_applied", "durable_saves"),
@@ -52,9 +53,9 @@ def test_every_message_of_a_run_sent_again_changes_nothing(monkeypatch: pytest.M
     monkeypatch.setenv("MAX_CLOCK_SKEW_SECONDS", "600")  # or most would come too late to be taken
     monkeypatch.setenv("ELECTION_TIMEOUT_SECONDS", "5")  # a flood must not cost the leader its lead
     with running(3) as cluster:
-        captured = _captured(cluster)
+        captured, leader = _captured(cluster)
         _forget_nonces(cluster)
-        _let_one_lead(cluster)
+        _let_lead(cluster, leader)
         before = {node_id: _tables(cluster, node_id) for node_id in cluster.node_ids}
         statuses = _send_again(cluster, captured)
         after = {node_id: _tables(cluster, node_id) for node_id in cluster.node_ids}
@@ -86,8 +87,11 @@ def _not_answered(before: Tables, after: Tables) -> list[Any]:
     return [row for row in again if decode_command(row["command"]).request_id not in answered]
 
 
-def _captured(cluster: FaultyCluster) -> list[tuple[str, bytes]]:
-    """What nodes say to each other while clients write and read, and the lead moves."""
+def _captured(cluster: FaultyCluster) -> tuple[list[tuple[str, bytes]], str]:
+    """What nodes say to each other while clients write and read, and the lead moves.
+
+    Also returns a node that was sent both changes and reads while it led.
+    """
     urls = {node_id: cluster.cluster.node(node_id).site_url for node_id in cluster.node_ids}
     team = Clients(urls, REGISTERS)
     cluster.links.captures = True
@@ -96,14 +100,16 @@ def _captured(cluster: FaultyCluster) -> list[tuple[str, bytes]]:
         follower = cluster.followers()[0]
         cluster.manage(cluster.wait_for_leader(), "raft_transfer", "--yes", follower)
         wait_for(lambda: team.succeeded() >= 50)
-        wait_for(lambda: {"propose", "read_index"} <= _calls_to(cluster, cluster.leader()))
+        leader = wait_for(lambda: _leader_with_calls(cluster))
     cluster.links.captures = False
     wait_for(lambda: cluster.leader() is not None and _are_level(cluster))
-    return cluster.links.captured
+    return cluster.links.captured, leader
 
 
-def _calls_to(cluster: FaultyCluster, node_id: str | None) -> set[str]:
-    return {_name_of(request) for to, request in list(cluster.links.captured) if to == node_id}
+def _leader_with_calls(cluster: FaultyCluster) -> str | None:
+    leader = cluster.leader()
+    calls = {_name_of(request) for to, request in list(cluster.links.captured) if to == leader}
+    return leader if calls >= {"propose", "read_index"} else None
 
 
 def _name_of(request: bytes) -> str:
@@ -119,10 +125,17 @@ def _forget_nonces(cluster: FaultyCluster) -> None:
     wait_for(lambda: all(map(cluster.answers, cluster.node_ids)))
 
 
-def _let_one_lead(cluster: FaultyCluster) -> None:
+def _let_lead(cluster: FaultyCluster, leader: str) -> None:
     """A leader takes proposals only while a majority answers its heartbeats."""
-    leader = cluster.wait_for_leader()
+
+    def leads() -> bool:
+        present_leader = cluster.wait_for_leader()
+        if present_leader != leader:  # a slow restart has caused an election
+            cluster.manage(present_leader, "raft_transfer", "--yes", leader)
+        return present_leader == leader
+
     cluster.start(leader, RAFT)
+    wait_for(leads)
     wait_for(lambda: cluster.manage(leader, "raft_config", "set", f"{REGISTERS[0]}=leads"))
     wait_for(lambda: _are_level(cluster))
 
