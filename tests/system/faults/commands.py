@@ -25,6 +25,9 @@ HALTED = "select last_applied + 1 from raft_config_node where halted_by <> '' an
 LOG = "select last_log_term, last_log_index from raft_config_node"
 ALARMS = "select id from raft_config_event where kind = 'disagreement' and subject = '{}'"
 
+CHECKED_ENTRIES = 1024
+"""As in `storage.machines.digests`, which cannot be imported without Django's settings."""
+
 
 def _send(cluster: FaultyCluster, machine: str, command: str) -> int:
     """The status of the answer from any node; 0 for none."""
@@ -78,9 +81,23 @@ def table_edited(cluster: FaultyCluster) -> Iterator[Proof]:
     before = alarms()
     with closing(connect(cluster, edited)) as connection:
         connection.execute("insert into demo_site_stockitem values ('By hand', 1)")
+    _wait_for_next_digest(cluster, edited)
     wait_for(lambda: alarms() > before, 300)
     yield lambda: f"the leader has named {edited}"
     cluster.kill(edited)
     wait_for(lambda: removed(cluster, edited), 90)
     cluster.renew(edited)
     wait_for(lambda: cluster.has_vote(edited), 90)
+
+
+def _wait_for_next_digest(cluster: FaultyCluster, node_id: str) -> None:
+    """That takes up to a thousand entries, so the deadline is for each of them."""
+
+    def applied() -> int:
+        state = cluster.states().get(node_id)
+        return 0 if state is None else state.last_applied
+
+    first = wait_for(applied)
+    last = first - first % CHECKED_ENTRIES + CHECKED_ENTRIES
+    for index in range(first, last + 1):
+        wait_for(lambda index=index: applied() >= index)
