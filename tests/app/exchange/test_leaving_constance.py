@@ -17,7 +17,7 @@ from raft_config.storage import sqlite_database
 from ...support import servers
 from ...support.project import Project
 from ...system.etcd.server import Etcd, needs_etcd
-from ...system.installed.site import eventually
+from ...system.installed.site import eventually, repeat_until_right
 
 pytestmark = pytest.mark.long
 
@@ -208,5 +208,6 @@ def test_new_cluster_starts_with_the_defaults_and_imports_later(install, cleanup
             cleanup.callback(process.kill)
 
     assert "Copied 3" in sites["a"].manage("import_constance", "--timeout", "120")
+    repeat_until_right(sites["c"].values)  # it refuses to read until it has joined
     eventually(lambda: sites["c"].values() == OLD_VALUES, "The joining node lacks the values.")
     assert "constance" not in sites["b"].manage("migrate")
