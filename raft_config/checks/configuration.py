@@ -160,7 +160,7 @@ def check_tenants(_config: RaftConfig) -> Iterator[CheckMessage]:
             "raft_config is among the apps of the tenants, so one tenant would read the values of "
             "another.",
             hint="List it in SHARED_APPS only, and drop the tables raft_config_* from the tenants' "
-            "schemas. For a value of one tenant, use a condition: see docs/deploy/one-database.md.",
+            "schemas. For a value of one tenant, use a condition: see docs/deploy/tenants.md.",
             id="raft_config.E045",
         )
 

@@ -26,9 +26,7 @@ pytestmark = [
     pytest.mark.skipif(os.environ.get("RAFT_CONFIG_TEST_DB") != "postgres", reason="needs it"),
 ]
 
-INSTALL, REPLICAS, TENANTS, VALUE_OF_TENANT, PLAIN_MIGRATE = (
-    code for _, code in snippets("docs/deploy/one-database.md")
-)
+INSTALL, REPLICAS = (code for _, code in snippets("docs/deploy/one-database.md"))
 
 PATIENCE_SECONDS = 120
 SLACK_SECONDS = float(os.environ.get("RAFT_CONFIG_TEST_SLACK", "30"))

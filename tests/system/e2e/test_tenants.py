@@ -2,15 +2,18 @@
 
 import pytest
 
+from ...project.test_docs import snippets
 from ..installed.site import blocks
 from . import test_one_database
-from .test_one_database import PLAIN_MIGRATE, TENANTS, VALUE_OF_TENANT, site  # noqa: F401
+from .test_one_database import site  # noqa: F401
 
 # ruff: noqa: F811 - the fixture is an argument
 
 pytestmark = [pytest.mark.long, *test_one_database.pytestmark]
 
-(DROP_TABLES,) = blocks("docs/deploy/one-database.md", "django-tenants", "postgresql")
+PAGE = "docs/deploy/tenants.md"
+TENANTS, VALUE_OF_TENANT, PLAIN_MIGRATE = (code for _, code in snippets(PAGE))
+(DROP_TABLES,) = blocks(PAGE, "Tables in a tenant's schema", "postgresql")
 
 MODELS = """
 from django_tenants.models import DomainMixin, TenantMixin

@@ -108,7 +108,7 @@ def _require_same_values_in_tenants(alias: str, public_table: ConstanceTable | N
         problem = _(
             "Nothing was copied from constance, because these tenants have values of their own: "
             "%s. Here all tenants share the settings. Remove IMPORT_FROM, and enter the values as "
-            "conditions: see docs/deploy/one-database.md."
+            "conditions: see docs/deploy/tenants.md."
         )
         raise CommandError(problem % ", ".join(tenants))
 
