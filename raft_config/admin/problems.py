@@ -22,6 +22,8 @@ from ..exceptions import (
 )
 from ..permissions import viewable
 from ..schema import labels_of
+from ..writing.forecasting.later_values import FROM_TIME
+from .wording import WORDING
 
 
 @dataclass(frozen=True, slots=True)
@@ -174,10 +176,17 @@ def visible_errors(error: ValidationError, user: Any) -> Iterator[tuple[str, str
         return
     visible = viewable(user)
     for name, errors in error.error_dict.items():
-        text = " ".join(ValidationError(errors).messages)
+        text = " ".join(map(_in_words, errors))
         if name == NON_FIELD_ERRORS:
             yield "", text
         elif name in visible:
             yield name, text
         else:
             yield "", str(_("It conflicts with a setting that you may not see."))
+
+
+def _in_words(error: ValidationError) -> str:
+    """The message of a single error, with its time written as on the other pages."""
+    if error.code == FROM_TIME and error.params:
+        return error.message % {"time": WORDING.time(error.params["at"])}
+    return error.messages[0]

@@ -133,10 +133,13 @@ class SavingView:
         """Return the page to show after `propose` has raised `error`."""
         if not isinstance(error, ValidationError):
             return self.show(problem_of(error))
-        errors = visible_errors(error, self.request.user)
-        detail = " ".join(f"{label_of(name)}: {text}" if name else text for name, text in errors)
         advice = _("These values are not valid today. Change the settings by hand.")
-        return self.show(not_stored(detail, advice))
+        return self.show(not_stored(self.errors_in_words(error), advice))
+
+    def errors_in_words(self, error: ValidationError) -> str:
+        """The errors that this user may see, for a page without fields to show them at."""
+        errors = visible_errors(error, self.request.user)
+        return " ".join(f"{label_of(name)}: {text}" if name else text for name, text in errors)
 
     def next_url(self, names: Sequence[str]) -> str:
         """The URL to redirect to after these settings were saved."""

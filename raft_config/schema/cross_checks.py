@@ -1,7 +1,7 @@
 """Runs the project's checks of several settings: RAFT_CONFIG["CLEAN"], and `Settings.clean`.
 
-A change is refused only for a problem that it causes. Stored values may fail a check already, after
-a cancellation or a deployment, and must not block the saves that have nothing to do with that.
+A check that fails refuses the change, even if it failed before. It raises at its first problem, so
+nobody can know what its later lines would say about the new values.
 """
 
 from __future__ import annotations
@@ -12,6 +12,7 @@ from inspect import getattr_static
 from typing import Any, Final, NamedTuple
 
 from django.core.exceptions import ValidationError
+from django.utils.translation import gettext as _
 
 from .. import schema
 from ..conf import get_config, name_of
@@ -24,6 +25,9 @@ from .stored_format import UnreadableValue
 
 Values = Mapping[str, Any]
 Errors = dict[str, list[ValidationError]]
+
+FAILED_BEFORE: Final = "failed_before"
+"""The code of the remark that a check fails in the same way without the change."""
 
 _READ_EVERYTHING: Final = frozenset({"copy", "items", "pop", "popitem", "setdefault", "values"})
 """The methods of a dict after which a check counts as having read all values."""
@@ -56,7 +60,7 @@ class CrossChecks:
         return read & declared().keys()
 
     def require_fit(self, changed: Values, in_force: Values, rolled_out: Values) -> None:
-        """Raise ValidationError, keyed by setting name, if `changed` causes a problem.
+        """Raise ValidationError, keyed by setting name, if a check fails with `changed`.
 
         `changed` holds the new values, with the default for a reset. `in_force` has all settings
         with their conditions, and `rolled_out` the final values of running roll-outs.
@@ -79,15 +83,29 @@ class CrossChecks:
         for other, case in pairs:
             if other.keys().isdisjoint(changed):
                 kept_case = case if case in old_cases else no_case
-                self._compare({**before, **other, **kept_case}, {**after, **other, **case})
+                self._require({**before, **other, **kept_case}, {**after, **other, **case})
 
-    def _compare(self, before: Values, after: Values) -> None:
+    def _require(self, before: Values, after: Values) -> None:
         errors: Errors = {}
         for check in self._checks:
-            for name, new_errors in check.caused_errors(before, after).items():
-                errors.setdefault(name, []).extend(new_errors)
-        if errors:
-            raise ValidationError(_masked(errors, after))
+            for name, setting_errors in check.result_for(after).errors.items():
+                errors.setdefault(name, []).extend(setting_errors)
+        if not errors:
+            return
+        error = ValidationError(_masked(errors, after))
+        if any(check.fails_alike(before, after) for check in self._checks):
+            text = _(
+                "This problem was there before your change. Correct it first, or make both "
+                "changes in one save."
+            )
+            error = with_remark(error, ValidationError(text, code=FAILED_BEFORE))
+        raise error
+
+
+def with_remark(error: ValidationError, remark: ValidationError) -> ValidationError:
+    """Add `remark` to the errors of the first setting, so that it is shown after them."""
+    first_name, first_errors = next(iter(error.error_dict.items()))
+    return ValidationError({**error.error_dict, first_name: [*first_errors, remark]})
 
 
 class _Result(NamedTuple):
@@ -105,21 +123,16 @@ class _Check:
         """By the names that the function has read, and then by the ids of their values."""
         self.read_names: set[str] = set()
 
-    def caused_errors(self, before: Values, after: Values) -> Errors:
-        """The errors of `after`; none if `before` has the same ones for the same values."""
-        errors, read_values = self._result_for(after)
-        # A check that refuses without reading a value is about something else, such as a freeze.
+    def fails_alike(self, before: Values, after: Values) -> bool:
+        """Whether `after` has errors, and `before` has the same ones."""
+        errors, read_values = self.result_for(after)
+        # A check that refuses without reading a value, such as a freeze, leaves nothing to correct.
         if not (errors and read_values):
-            return errors
-        earlier_errors = self._result_for(before).errors
-        for name, setting_errors in errors.items():
-            earlier = ValidationError(earlier_errors.get(name, [])).messages
-            has_new_error = not set(ValidationError(setting_errors).messages) <= set(earlier)
-            if has_new_error or repr(before.get(name)) != repr(after.get(name)):
-                return errors
-        return {}
+            return False
+        earlier_errors = self.result_for(before).errors
+        return ValidationError(errors).message_dict == ValidationError(earlier_errors).message_dict
 
-    def _result_for(self, values: Values) -> _Result:
+    def result_for(self, values: Values) -> _Result:
         """Call the function, unless it has seen the same values in all that it reads.
 
         So a long schedule of one setting costs no further calls of a check that ignores it.

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Callable, Sequence
 from functools import cached_property
 
@@ -17,8 +18,11 @@ from ...history.forecast import timeline_of
 from ...history.states import current_states
 from ...history.timeline_text import gaps_in_words
 from ...node.node import get_node
-from ...state_machine import Scheduled, is_end
+from ...schema import declared
+from ...schema.cross_checks import FAILED_BEFORE, CrossChecks
+from ...state_machine import CancelSchedule, Scheduled, is_end
 from ...writing.forecasting.consequences import ConsequenceKind, Effects
+from ...writing.forecasting.later_values import check_later_values
 from ...writing.planning.plan import ChangePlan
 from ...writing.planning.schedule_changes import Cancellation, find_scheduled, plan_end
 from ...writing.planning.successors import find_successor
@@ -36,6 +40,8 @@ from ..settings.plan_editor import ScheduledChangeEditor
 from ..times import with_zone
 from ..value_steps import coming_step
 from ..wording import WORDING
+
+logger = logging.getLogger("raft_config")
 
 PAGE_SIZE = 50
 
@@ -190,6 +196,21 @@ class CancelPage(SavingView):
             ]
         return Effects(differences, consequences)
 
+    def _later_errors(self) -> str:
+        """What checks such as CLEAN will say after the cancellation, which they cannot refuse."""
+        names = self.row.values.keys() & declared().keys()
+        try:
+            if CrossChecks(names):
+                check_later_values(CancelSchedule("", self.schedule_id), names)
+        except ValidationError as error:
+            for errors in error.error_dict.values():  # this page has no save to advise on
+                errors[:] = [single for single in errors if single.code != FAILED_BEFORE]
+            return self.errors_in_words(error)
+        except Exception as error:  # noqa: BLE001 - a broken check must not prevent a cancellation
+            # Log only the type: the message may contain a secret.
+            logger.warning("Cannot check the values after a cancellation: %s", type(error).__name__)
+        return ""
+
     def show(self, problem: PageProblem | None = None) -> HttpResponseBase:
         differences, consequences = self._effects()
         if is_end(self.row):
@@ -206,6 +227,7 @@ class CancelPage(SavingView):
             due_at=with_zone(self.row.apply_at),
             steps=[coming_step(*difference) for difference in differences],
             consequences=consequences,
+            later_errors=self._later_errors(),
             review=self.review_requirements(self.plan.names),
         )
 

@@ -1,4 +1,4 @@
-"""CLEAN holds for the values that the schedule leads to, and refuses only what a change causes."""
+"""CLEAN holds for the values that the schedule leads to, even if it failed before a change."""
 
 from __future__ import annotations
 
@@ -8,10 +8,12 @@ import pytest
 from django.core.exceptions import ValidationError
 
 from raft_config import Conditional, Setting, approvals, config, proposals, rollouts
+from raft_config.admin.wording import WORDING
 from raft_config.exceptions import AwaitingApprovalError
 from raft_config.history.timeline_text import PLAIN
+from raft_config.schema.wording import without_isolation
 
-from ..admin.conftest import EDIT, Browser, text_of
+from ..admin.conftest import EDIT, SCHEDULES, Browser, text_of
 from ..api.conftest import Api
 from ..cli.conftest import run
 from .sales import at
@@ -19,6 +21,9 @@ from .sales import at
 pytestmark = pytest.mark.usefixtures("wait")
 
 TOO_LARGE = "It is above MAX_ITEMS."
+FAILED_BEFORE = (
+    "This problem was there before your change. Correct it first, or make both changes in one save."
+)
 SETTINGS = {"PAGE_SIZE": Setting(10), "MAX_ITEMS": Setting(40), "OPEN": Setting(default=True)}
 
 
@@ -36,8 +41,8 @@ def calls(deploy, update_raft_config):
     return calls
 
 
-def from_hour(hour):
-    return f"That would be the case from {PLAIN.time(at(hour).timestamp())} on"
+def from_hour(hour, wording=PLAIN):
+    return f"That would be the case from {wording.time(at(hour).timestamp())} on"
 
 
 def assert_refused(hour, change, *arguments, **options):
@@ -129,9 +134,10 @@ def test_each_interface_names_the_time(admin_user):
         run("set", "MAX_ITEMS=20").error,
         run("set", "MAX_ITEMS=20", "--dry-run").error,
         json.dumps(Api(browser.client).put("MAX_ITEMS/", {"value": 20}).data),
-        text_of(browser.send(f"{EDIT}?name=MAX_ITEMS", 200, **{"value-MAX_ITEMS": "20"})),
     ]
-    assert [from_hour(3) in answer for answer in answers] == [True] * 4
+    assert [from_hour(3) in answer for answer in answers] == [True] * 3
+    page = browser.send(f"{EDIT}?name=MAX_ITEMS", 200, **{"value-MAX_ITEMS": "20"})
+    assert without_isolation(from_hour(3, WORDING)) in text_of(page)
     assert config.MAX_ITEMS == 40
 
 
@@ -145,15 +151,71 @@ def forbidden_later():
 
 @pytest.mark.usefixtures("forbidden_later")
 @pytest.mark.parametrize("hour", [0.5, 3])
-def test_problem_that_a_change_does_not_cause_does_not_stop_it(wait, hour):
+def test_earlier_problem_refuses_a_change_until_it_is_corrected(wait, hour):
     wait(hour)
-    config.FEE = 6
-    config.set("BANNER", "Sale", apply_at=at(5), expires_at=at(6))
+    with pytest.raises(ValidationError) as refusal:
+        config.FEE = 6
+    assert refusal.value.message_dict["PAGE_SIZE"][:2] == [TOO_LARGE, FAILED_BEFORE]
+    config.update({"FEE": 6, "MAX_ITEMS": 80})
+
+
+def test_check_that_fails_already_lets_nothing_past_its_later_lines(update_raft_config):
+    def clean(values):
+        if values["FEE"] < 6:
+            raise ValidationError({"FEE": "It is too low."})
+        if values["PAGE_SIZE"] > values["MAX_ITEMS"]:
+            raise ValidationError({"PAGE_SIZE": TOO_LARGE})
+
+    update_raft_config(CLEAN=clean)
+    with pytest.raises(ValidationError, match="too low"):
+        config.PAGE_SIZE = 500
+    with pytest.raises(ValidationError) as refusal:
+        config.update({"PAGE_SIZE": 500, "FEE": 6})
+    assert refusal.value.message_dict == {"PAGE_SIZE": [TOO_LARGE]}
+
+
+def test_freeze_refuses_everything_except_stopping_something(update_raft_config):
+    def freeze(values):
+        if values["BANNER"] == "frozen":
+            raise ValidationError("Frozen.")
+
+    config.BANNER = "frozen"
+    scheduled = config.set("PAGE_SIZE", 30, apply_at=at(3))
+    temporary = config.set("MAX_ITEMS", 50, expires_at=at(2))
     rollouts.start("FEE", 7, [("10 %", "1d")])
+    update_raft_config(CLEAN=freeze)
+    with pytest.raises(ValidationError, match="Frozen"):
+        config.PAGE_SIZE = 20
+
+    proposals.cancel_schedule(scheduled)
+    proposals.keep_for_good(temporary)
     rollouts.take_back("FEE")
     config.switch_off("OPEN")
-    config.resume("OPEN")
-    assert (config.FEE, config.OPEN) == (6, True)
+    config.update({"BANNER": "", "PAGE_SIZE": 20})
+
+
+@pytest.mark.parametrize(("page_size", "warns"), [(80, True), (30, False)])
+def test_page_of_a_cancellation_says_if_clean_will_fail(admin_user, page_size, warns):
+    larger = config.set("MAX_ITEMS", 100, apply_at=at(2))
+    config.set("PAGE_SIZE", page_size, apply_at=at(3))
+    browser = Browser(admin_user)
+    page = text_of(browser.get(f"{SCHEDULES}{larger}/cancel/"))
+    assert ("will not fit together" in page) is warns
+    assert (without_isolation(f"{TOO_LARGE} {from_hour(3, WORDING)}") in page) is warns
+    browser.send(f"{SCHEDULES}{larger}/cancel/")
+
+
+def test_page_that_keeps_a_value_says_if_clean_will_fail(admin_user):
+    config.set("PAGE_SIZE", 30, apply_at=at(3))
+    smaller = config.set("MAX_ITEMS", 20, expires_at=at(2))
+    assert TOO_LARGE in text_of(Browser(admin_user).get(f"{SCHEDULES}{smaller}/cancel/"))
+
+
+def test_broken_check_does_not_prevent_a_cancellation(admin_user, update_raft_config, caplog):
+    scheduled = config.set("PAGE_SIZE", 30, apply_at=at(3))
+    update_raft_config(CLEAN=lambda values: values["GONE"])
+    Browser(admin_user).send(f"{SCHEDULES}{scheduled}/cancel/")
+    assert "after a cancellation: KeyError" in caplog.text
 
 
 @pytest.mark.usefixtures("forbidden_later")
