@@ -14,6 +14,7 @@ from django.utils.translation import ngettext
 from ..history.forecast import Span, Timeline
 from ..live.setting_state import SettingState
 from ..schema import label_of
+from ..schema.sameness import is_same
 from ..writing.forecasting.consequences import Consequence, ConsequenceKind
 from .wording import BRIEF, MAX_NAMED
 
@@ -25,7 +26,7 @@ def is_missed(state: SettingState) -> bool:
     """
     is_flag = state.setting is not None and state.setting.is_flag
     stays_in_force = not is_flag and state.value_text == state.meanwhile_text
-    return state.is_off and not stays_in_force and state.given != state.in_force
+    return state.is_off and not stays_in_force and not is_same(state.given, state.in_force)
 
 
 def missed_changes(timeline: Timeline) -> list[Span]:

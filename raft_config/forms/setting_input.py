@@ -16,6 +16,7 @@ from ..history import records
 from ..history.decoding import Change
 from ..live.setting_state import state_in
 from ..schema import label_of
+from ..schema.sameness import is_same
 from ..schema.stored_format import UnreadableValue
 from ..state_machine import Origin
 from .base_values import BaseValue
@@ -162,7 +163,7 @@ class SettingInput:
 def _alters_base_value(change: Change) -> bool:
     old = state_in(change.name, change.old_text)
     new = state_in(change.name, change.new_text)
-    return repr(old.value) != repr(new.value)
+    return not is_same(old.value, new.value)
 
 
 def _initial_error(name: str) -> ImproperlyConfigured:

@@ -31,6 +31,7 @@ from ..schema.differences import NEW, OLD, SAME, Part, Splitter, difference, sho
 from ..schema.formatting import count_remark, counted
 from ..schema.list_changes import ListChange
 from ..schema.list_phrases import few_items
+from ..schema.sameness import is_same
 from .comparison import (
     MAX_SHORT,
     DisplayValue,
@@ -101,8 +102,8 @@ class Style:
         short = zip(parts, shortened(parts), strict=True)
         parts = [cut if cut.kind == SAME else part for part, cut in short]
         pieces = []
-        for is_same, group in groupby(parts, lambda part: part.kind == SAME):
-            if is_same:
+        for is_common, group in groupby(parts, lambda part: part.kind == SAME):
+            if is_common:
                 pieces += ["; " if part.text == "\n" else part.text for part in group]
                 continue
             texts = {part.kind: part.text for part in group}
@@ -218,9 +219,8 @@ class _Summarizer:
         elif new and not old:
             # A new roll-out stores the value it started from in `before`. If that is not the
             # previous value, the roll-out is continuing after a temporary value.
-            is_continued = (
-                new.step or state_in(self.after.name, new.before).value != self.before.value
-            )
+            started_from = state_in(self.after.name, new.before).value
+            is_continued = new.step or not is_same(started_from, self.before.value)
             yield _Statement(_("roll-out continued") if is_continued else _("roll-out started"))
         elif new and old and old.is_paused and not new.is_paused:
             yield _Statement(_("roll-out continued"))

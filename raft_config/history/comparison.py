@@ -11,14 +11,14 @@ from typing import Any, Final, NamedTuple
 from django.utils.translation import gettext as _
 
 from ..live.setting_state import SettingState
-from ..schema import Conditional, SchemaError, Setting, for_everybody, setting_of
+from ..schema import Conditional, Setting, for_everybody, setting_of
 from ..schema.conditions import Condition
 from ..schema.conditions.phrases import phrase
 from ..schema.differences import Splitter, items_in, words_in
 from ..schema.encryption import token_of
 from ..schema.formatting import written_text
 from ..schema.list_changes import ListChange
-from ..schema.strict_json import is_flat
+from ..schema.sameness import key_of
 
 MAX_COMPARED_RULES: Final = 20
 """How many old rules an edited one is compared with, to keep the time linear."""
@@ -96,7 +96,7 @@ def decoded_side(write: WriteValue, setting: Setting[Any], decoded: Any) -> Side
 
     def for_display(value: Any) -> DisplayValue:
         items = value if isinstance(value, list | tuple) and not setting.is_secret else None
-        return DisplayValue(lambda: write(setting, value), _key_of(setting, value), items=items)
+        return DisplayValue(lambda: write(setting, value), key_of(value), items=items)
 
     if not isinstance(decoded, Conditional):
         return Side(for_display(decoded), {})
@@ -107,20 +107,6 @@ def decoded_side(write: WriteValue, setting: Setting[Any], decoded: Any) -> Side
         rules[RuleKey(condition, occurrences[condition])] = for_display(value)
     base = for_display(for_everybody(decoded))
     return Side(base, rules, salt=decoded.salt if decoded.has_shares else "")
-
-
-def _key_of(setting: Setting[Any], value: Any) -> Hashable:
-    """Values are compared in their stored form, and as strings, because True == 1.
-
-    A list of ids or names has that form already, and may be long.
-    """
-    if isinstance(value, list) and is_flat(value):
-        return tuple(value)
-    try:
-        raw = setting.to_json(value)
-    except SchemaError:  # a default need not be storable
-        return repr(value)
-    return tuple(raw) if isinstance(raw, list) and is_flat(raw) else repr(raw)
 
 
 def shown_items(state: SettingState) -> Sequence[Any] | None:

@@ -24,7 +24,7 @@ from functools import cached_property
 from .._time import optional_datetime_at
 from ..live.setting_state import SettingState, state_in
 from ..node.upkeep import ends_while_off
-from ..schema.resolution import is_same_with_conditions
+from ..schema.sameness import is_same
 from ..state_machine import (
     AnyCommand,
     FireSchedule,
@@ -319,10 +319,8 @@ def _is_same_for_visitors(first: SettingState, second: SettingState) -> bool:
 
 def _has_same_values(first: SettingState, second: SettingState) -> bool:
     if first.is_off and second.is_off:
-        return repr(first.in_force) == repr(second.in_force)
+        return is_same(first.in_force, second.in_force)
     # A scheduled change may set a value that equals the default.
     if first.is_default != second.is_default and first.setting:
-        return not (first.problem or second.problem) and is_same_with_conditions(
-            first.given, second.given
-        )
+        return not (first.problem or second.problem) and is_same(first.given, second.given)
     return first.has_value_of(second)

@@ -18,6 +18,7 @@ from ..schema.conditions.operators import EQUALITIES, NEGATIONS, SEGMENTS
 from ..schema.conditions.phrases import phrase
 from ..schema.conditions.segments import BoundClause
 from ..schema.resolution import declared_salt
+from ..schema.sameness import is_same
 from ..schema.stored_values import is_readable_rule, rule_problem
 from .attributes import USER_ATTRIBUTES, user_model
 from .cache import state
@@ -167,7 +168,7 @@ def explain_conditions(name: str, conditional: Conditional, visitor: Visitor) ->
             usual = rule_value
         elif check.holds is None:
             open_rules.append(rule)
-    is_certain = all(repr(other) == repr(usual) for _text, _condition, other in open_rules)
+    is_certain = all(is_same(other, usual) for _text, _condition, other in open_rules)
     if not is_certain:
         reason = _describe_uncertainty(declared()[name], open_rules, usual, visitor)
     elif deciding:

@@ -32,6 +32,7 @@ from ..schema import (
 from ..schema.conditions import parse_condition
 from ..schema.conditions.phrases import has_long_list
 from ..schema.formatting import brief, written_text
+from ..schema.sameness import key_of
 from ..schema.stored_format import ROLLOUT, parse_cases, parse_typed, unknown_fields_in
 from ..schema.stored_values import Reading, read_stored, unreadable_rules
 from ..schema.strict_json import parse_json
@@ -268,7 +269,7 @@ class SettingState:
         if not self.value_text:
             return self.value_text
         try:
-            return repr(parse_cases(self.value_text))
+            return key_of(parse_cases(self.value_text))
         except SchemaError:  # written by a later release
             return self.value_text
 

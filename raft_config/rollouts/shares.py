@@ -15,6 +15,7 @@ from django.utils.translation import gettext as _
 from ..live.rollout import Rollout, covers, finished, widened
 from ..schema import Conditional
 from ..schema.conditions.conditional import ALL, Condition, VisitorFacts, parse_condition
+from ..schema.sameness import is_same
 from ..schema.stored_format import parse_cases
 
 Cases = Sequence[tuple[str, Any]]
@@ -27,7 +28,7 @@ MAX_CHANCE_WITHOUT_EVIDENCE: Final = 0.5
 def watched_case(cases: Cases) -> int | None:
     """The position of the condition whose share the guard watches; None if there is none."""
     for position, (text, value) in reversed([*enumerate(cases)]):
-        if repr(value) != repr(cases[-1][1]):  # as text, because True == 1
+        if not is_same(value, cases[-1][1]):
             break
         if _divides(text):
             return position if _plain_chance(cases[: position + 1]) < 1 else None

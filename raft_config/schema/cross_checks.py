@@ -21,6 +21,7 @@ from .declarations import declared
 from .declarative import Settings, attributes, registry
 from .masking import without_value
 from .resolution import own
+from .sameness import key_of
 from .stored_format import UnreadableValue
 
 Values = Mapping[str, Any]
@@ -196,8 +197,8 @@ def _distinct_cases(values: Values) -> Iterator[Values]:
     for name, value in values.items():
         if not isinstance(value, Conditional):
             continue
-        by_repr = {repr(case_value): case_value for _text, case_value in value.cases}
-        for case_value in by_repr.values():
+        by_key = {key_of(case_value): case_value for _text, case_value in value.cases}
+        for case_value in by_key.values():
             if not isinstance(case_value, UnreadableValue):
                 yield {name: case_value}
 

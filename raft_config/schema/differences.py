@@ -14,7 +14,7 @@ from django.utils.safestring import SafeString
 from django.utils.translation import gettext as _
 
 from .list_changes import ListChange, common_ends
-from .strict_json import is_same_value
+from .sameness import is_same
 
 Splitter = Callable[[str], list[str]]
 
@@ -112,7 +112,7 @@ def _by_key(old: dict[str, Any], new: dict[str, Any], prefix: str = "") -> Itera
         separator = "\n"
     for key in dict.fromkeys([*old, *new]):
         before, after = old.get(key), new.get(key)
-        if key in old and key in new and is_same_value(before, after):
+        if key in old and key in new and is_same(before, after):
             continue
         yield Part(SAME, separator)
         separator = "\n"

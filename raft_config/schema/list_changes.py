@@ -14,6 +14,7 @@ from itertools import compress, count
 from operator import ne
 from typing import Any
 
+from .sameness import key_of
 from .strict_json import is_flat
 
 
@@ -30,8 +31,8 @@ class ListChange:
         self._old_keys: Sequence[Hashable] = old
         self._new_keys: Sequence[Hashable] = new
         if not (is_flat(old) and is_flat(new)):  # True == 1, and a dict cannot be in a set
-            self._old_keys = list(map(repr, old))
-            self._new_keys = list(map(repr, new))
+            self._old_keys = list(map(key_of, old))
+            self._new_keys = list(map(key_of, new))
         start, end = common_ends(self._old_keys, self._new_keys)
         self._old_middle = range(start, len(old) - end)
         self._new_middle = range(start, len(new) - end)
@@ -94,10 +95,10 @@ class ListChange:
 
     def applied_to(self, items: Sequence[Any]) -> list[Any]:
         """Add and remove the same members in another version. New ones go to its end."""
-        removed = set(map(repr, self.removed))
-        kept = [item for item in items if repr(item) not in removed]
-        present = set(map(repr, kept))
-        return kept + [item for item in self.added if repr(item) not in present]
+        removed = set(map(key_of, self.removed))
+        kept = [item for item in items if key_of(item) not in removed]
+        present = set(map(key_of, kept))
+        return kept + [item for item in self.added if key_of(item) not in present]
 
     @cached_property
     def _origins(self) -> dict[int, int]:

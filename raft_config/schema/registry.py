@@ -91,6 +91,17 @@ def is_registered(python_type: type) -> bool:
     return python_type in _types
 
 
+def kinds_for_class(value_class: type) -> list[Kind]:
+    """The project's kinds that accept this class, or were registered for it."""
+    pairs = [*_types.items()]
+    for name in _kinds.keys() - BUILTIN.keys():
+        pairs += [(accepted, name) for accepted in _kinds[name].accepts]
+    names = {
+        name for own, name in pairs if own not in PYTHON_TYPES and issubclass(value_class, own)
+    }
+    return [_kinds[name] for name in sorted(names)]
+
+
 def without_none(declared_type: object) -> object:
     """`int` for `int | None` and `Optional[int]`; anything else as it is."""
     is_union = get_origin(declared_type) in (Union, UnionType)

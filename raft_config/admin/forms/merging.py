@@ -14,6 +14,7 @@ from ...schema import Conditional
 from ...schema.conditions import Clause
 from ...schema.conditions.operators import EQUALITIES, NAMING
 from ...schema.list_changes import ListChange
+from ...schema.sameness import is_same, key_of
 from ...schema.stored_values import has_unknown_fields, is_readable_rule
 
 
@@ -49,8 +50,7 @@ def with_both_edits(before: Any, theirs: Any, yours: Any) -> list[Any] | None:
 
 
 def _merged_rules(before: Conditional, theirs: Conditional, yours: Conditional) -> Conditional:
-    # Values are compared as strings, because True == 1 in Python.
-    if not repr(before.value) == repr(theirs.value) == repr(yours.value):
+    if not (is_same(before.value, theirs.value) and is_same(before.value, yours.value)):
         raise _OtherEditError
     old_rules = _rules_by_key(before)
     their_rules = _rules_by_key(theirs)
@@ -77,10 +77,10 @@ def _rules_by_key(conditional: Conditional) -> dict[str, _Rule]:
             raise _OtherEditError
         clause, *others = condition.clauses
         if clause.operator in EQUALITIES and not others:
-            key = repr((clause.attribute, clause.operator in NAMING, value))
+            key = key_of((clause.attribute, clause.operator in NAMING, value))
             rule = _Rule(text, value, clause)
         else:
-            key = repr((str(condition), value))
+            key = key_of((str(condition), value))
             rule = _Rule(text, value, None)
         while key in rules:
             key += " again"
@@ -102,11 +102,11 @@ def _merged_items(before: Sequence[Any], theirs: Sequence[Any], yours: Sequence[
     """Each new item keeps its place, because a list may be an order, such as that of a menu."""
     their_gaps = _insertions(before, theirs)
     your_gaps = _insertions(before, yours)
-    added_by_them = {repr(item) for gap in their_gaps for item in gap}
+    added_by_them = {key_of(item) for gap in their_gaps for item in gap}
     items: list[Any] = []
     for position in range(len(before) + 1):
         items += their_gaps[position]
-        items += [item for item in your_gaps[position] if repr(item) not in added_by_them]
+        items += [item for item in your_gaps[position] if key_of(item) not in added_by_them]
         items += before[position : position + 1]
     return items
 
@@ -116,7 +116,7 @@ def _insertions(before: Sequence[Any], after: Sequence[Any]) -> list[list[Any]]:
     gaps: list[list[Any]] = [[]]
     found = 0
     for item in after:
-        if found < len(before) and repr(item) == repr(before[found]):
+        if found < len(before) and is_same(item, before[found]):
             found += 1
             gaps.append([])
         else:

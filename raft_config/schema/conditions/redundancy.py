@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from ...exceptions import SchemaError
+from ..sameness import key_of
 from .checks import is_disjoint, is_within
 from .conditional import ALL, Condition, Conditional
 
@@ -17,10 +18,9 @@ def redundant_rules(conditional: Conditional) -> dict[Condition, Condition | Non
 
     A rule that is not listed may still be redundant: only what is certain is reported.
     """
-    # Values are compared as strings, because True == 1 in Python.
-    base = repr(conditional.value)
+    base = key_of(conditional.value)
     try:
-        rules = [(condition, repr(value)) for _text, condition, value in conditional.rules]
+        rules = [(condition, key_of(value)) for _text, condition, value in conditional.rules]
     except SchemaError:  # a preview runs before validation, which reports the error
         return {}
     if not all(condition.is_readable for condition, _value in rules):

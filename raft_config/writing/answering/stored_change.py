@@ -15,7 +15,7 @@ from functools import cached_property
 
 from ...history import records
 from ...live.setting_state import SettingState, state_in
-from ...schema.stored_format import parse_typed
+from ...schema.sameness import is_same
 from ...state_machine import Plan
 
 
@@ -64,7 +64,6 @@ class StoredChange:
             return False
         if stored.problem or stored.has_value_of(wanted):
             return True
-        if with_conditions and stored.cases != wanted.cases:
+        if with_conditions and not is_same(stored.cases, wanted.cases):
             return False
-        # A secret is encrypted differently each time, and a project's own type may lack `==`.
-        return stored.value == wanted.value or parse_typed(stored.value_text) == parse_typed(text)
+        return is_same(stored.value, wanted.value)  # a secret is encrypted differently each time

@@ -25,6 +25,7 @@ from ...schema.conditions.operators import TEXTS
 from ...schema.conditions.phrases import audience
 from ...schema.conditions.redundancy import redundant_rules
 from ...schema.resolution import declared_salt
+from ...schema.sameness import is_same, key_of
 from ...schema.stored_format import UnreadableValue
 from ...schema.stored_values import rule_problems
 
@@ -227,9 +228,9 @@ def who_keeps_new_value(rollout: Rollout, state: SettingState) -> str:
         return ""
     audiences = []
     for condition, value in state.cases:
-        if repr(value) == repr(new.value):  # compare reprs, because True == 1
+        if is_same(value, new.value):
             audiences.append(audience(parse_condition(condition), MAX_QUOTED))
-    if repr(state.value) == repr(new.value):
+    if is_same(state.value, new.value):
         if len(audiences) == len(state.cases):
             return _("Everybody gets the new value, without a guard.")
         audiences.append(_("visitors who match no rule"))
@@ -245,8 +246,8 @@ def shares_removed_by_guard(name: str, rollout: Rollout) -> str:
     """A sentence on the shares from before the roll-out that the guard removes; "" if none."""
     before = state_in(name, rollout.before)
     restored = state_in(name, rollout.before_without_shares)
-    kept = set(map(repr, restored.cases))  # reprs, because True == 1
-    removed = [case for case in before.cases if repr(case) not in kept]
+    kept = set(map(key_of, restored.cases))
+    removed = [case for case in before.cases if key_of(case) not in kept]
     if not removed:
         return ""
     audiences = [audience(parse_condition(condition), MAX_QUOTED) for condition, _value in removed]

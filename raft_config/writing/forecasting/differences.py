@@ -7,6 +7,7 @@ from typing import Any, NamedTuple
 from ...history.decoding import decode
 from ...schema import MASK, Conditional, declared, for_everybody
 from ...schema.encryption import STORED as ENCRYPTED
+from ...schema.sameness import key_of
 from ...schema.stored_format import typed_text
 
 
@@ -46,7 +47,7 @@ def text_to_show(name: str, value: Any) -> str:
         numbers: dict[str, int] = {}
         masked = []
         for condition, case_value in cases:
-            number = numbers.setdefault(repr(case_value), len(numbers))
+            number = numbers.setdefault(key_of(case_value), len(numbers))
             masked.append((condition, number))
         return typed_text(ENCRYPTED, MASK, masked, salt)
     raw_cases = [(condition, setting.to_stored_json(case_value)) for condition, case_value in cases]

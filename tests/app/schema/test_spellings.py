@@ -13,7 +13,6 @@ from django.core.exceptions import ValidationError
 from raft_config.schema import Kind, SchemaError, Setting, declared, kinds, registry
 from raft_config.schema.kinds import MAX_EXPONENT, TYPE, VALUE
 from raft_config.schema.stored_format import typed_text
-from raft_config.schema.strict_json import is_same_value
 from raft_config.schema.text import parse_datetime, parse_duration
 
 SPELLINGS = {
@@ -131,14 +130,6 @@ def test_the_word_none_is_none_only_where_it_cannot_be_a_value():
     assert Setting(None, type=str).parse("None") == "None"
     with pytest.raises(ValidationError, match="whole number"):
         Setting(1).parse("None")
-
-
-@pytest.mark.parametrize(
-    ("first", "second"), [({"a": 1}, [("a", 1)]), (["a"], "a"), ({}, None), ([], {}), ([1], 1)]
-)
-def test_values_of_different_shapes_are_not_the_same(first, second):
-    assert not is_same_value(first, second)
-    assert not is_same_value(second, first)
 
 
 def test_object_that_only_looks_like_a_typed_item_stays_an_object():

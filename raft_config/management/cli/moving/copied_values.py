@@ -17,6 +17,7 @@ from ....live.pins import pinned
 from ....live.value_set import Loaded
 from ....schema import Conditional, SchemaError, Setting, declared
 from ....schema.declarations import equals_default
+from ....schema.sameness import is_same
 from ....state_machine import Origin
 from ....writing.answering.outcomes import WriteOutcome
 from ....writing.forecasting.differences import Difference
@@ -172,7 +173,7 @@ def _plan(
                 reset.append(name)
             continue
         uses_default = not loaded.index_of(name) or name in loaded.unreadable
-        if repr(value) != repr(present[name]) or (stores_defaults and uses_default):
+        if not is_same(value, present[name]) or (stores_defaults and uses_default):
             had_rules = isinstance(present[name], Conditional)
             values[name] = loaded.without_conditions(name, value) if had_rules else value
     expected = {name: loaded.index_of(name) for name in (*values, *reset)}
