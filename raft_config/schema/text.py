@@ -43,7 +43,9 @@ _FRACTION: Final = r"[+-]?[1-9]\d{0,2}\.\d{3}0*"
 _CLEAR_FRACTION: Final = r"([+-]?[1-9]\d{0,2}\.\d{3}0*)0"
 
 _DAY: Final = r"\d{4}-\d{1,2}-\d{1,2}"
-_CLOCK: Final = r"\d{1,2}:\d{2}(:\d{2}([.,]\d+)?)?"
+_CLOCK: Final = r"(?!24)\d{1,2}:\d{2}(:\d{2}([.,]\d+)?)?"
+END_OF_DAY: Final = r"24:00(:00([.,]0+)?)?"
+"""No time of day. Python 3.14 would read it as the start of the day, and earlier ones refuse it."""
 _ZONE: Final = r"\s*(Z|[+-]\d{2}(:?\d{2})?)"
 _UNITS: Final = {
     **dict.fromkeys(("d", "day", "days"), 86_400),
@@ -131,7 +133,12 @@ def parse_time(text: str) -> dt.time:
 
 def parse_datetime(text: str, zone: dt.tzinfo | None = None) -> dt.datetime:
     """Parse ISO 8601. A value without an offset is in `zone`, or else in the site's TIME_ZONE."""
-    moment = _parse_if_matching(rf"{_DAY}([T ]{_CLOCK}({_ZONE})?)?", text, dateparse.parse_datetime)
+    iso, ends_day = re.subn(rf"(?<=[T ]){END_OF_DAY}(?![\d:])", "00:00", text)
+    moment = _parse_if_matching(rf"{_DAY}([T ]{_CLOCK}({_ZONE})?)?", iso, dateparse.parse_datetime)
+    if ends_day:
+        if moment.date() == dt.date.max:
+            raise ValueError(text)
+        moment += dt.timedelta(days=1)
     if timezone.is_naive(moment):
         zone = zone or timezone.get_default_timezone()
         first, second = (moment.replace(tzinfo=zone, fold=fold) for fold in (0, 1))

@@ -14,6 +14,7 @@ from typing import Final
 
 from ...exceptions import SchemaError, noop
 from ..stored_format import StoredCondition, reworded
+from ..text import END_OF_DAY
 from .comparisons import Order, holds_in_any_reading, is_limit
 from .conditional import ALL, QUOTED, SHARE, Clause, Condition, parse_condition
 from .operators import COMPARISON_OF, NAMING, NEGATIONS, OPPOSITES, ORDERS, SUBSTRINGS
@@ -114,7 +115,11 @@ def _parse_all(texts: Iterable[str]) -> list[Condition]:
 
 def _check_alone(condition: Condition) -> None:
     for clause in condition.comparisons:
-        if clause.operator in ORDERS and not is_limit(",".join(clause.operands)):
+        if clause.operator not in ORDERS:
+            continue
+        limit = ",".join(clause.operands)
+        is_until_midnight = ORDERS[clause.operator] in (lt, le) and re.fullmatch(END_OF_DAY, limit)
+        if not (is_limit(limit) or is_until_midnight):
             raise SchemaError(
                 noop(
                     "has the condition “%(text)s”, which needs one number, date, time, duration "

@@ -11,6 +11,7 @@ from django.contrib.auth.models import Group, User
 from django.core.files.base import File
 from django.utils.functional import SimpleLazyObject, lazystr
 
+from raft_config.exceptions import SchemaError
 from raft_config.live.visitors import Visitor
 from raft_config.schema.conditions import operands, parse_condition
 from raft_config.schema.conditions.checks import distinct_conditions
@@ -76,6 +77,20 @@ CASES = [
     (str(KEY), f"is {KEY.hex}", f"is not {KEY.hex}; is {UUID(int=1)}"),
     (KEY.hex.upper(), f"is {KEY}", f"is not {KEY}"),
     ("::ffff:10.1.2.3", "is 10.1.2.3", "is not 10.1.2.3; is 10.1.2.4"),
+    ("10.1.2.3", "is ::ffff:10.0.0.0/104; is ::ffff:a01:203", "is ::ffff:11.0.0.0/104"),
+    ("::ffff:10.1.2.3", "is ::ffff:10.0.0.0/104; is ::ffff:0:0/96", "is not ::FFFF:a00:0/104"),
+    ("::1", "is not ::ffff:0:0/96", "is ::ffff:0.0.0.1"),
+    (1, "is true; is Yes; is not false", "is not true; is off"),
+    (Decimal("0.0"), "is false; is not true", "is not false; is on"),
+    (2, "is not false", "is true"),
+    ("0", "is false; is not true", "is not false; is NO"),
+    ("Yes", "is true; is yes", "is false; is ON"),
+    (Group(pk=1, name="Deli"), "is 1", "is true; is on"),
+    (dt.time(23, 59, 59), "before 24:00; at most 24:00:00", "is 24:00; at least 24:00:00"),
+    (dt.time(0), "before 24:00", "is 24:00"),
+    ("20:00", "before 24:00; before 24:00:00", "after 24:00:00"),
+    ("20h", "less than 24:00:00", "more than 24:00:00"),
+    (EVENING, "after 2025-03-01 24:00; before 2025-03-02T24:00:00Z", "before 2025-03-01T24:00"),
     (7, "is one of sNaN, 7.0", "is sNaN"),
     (Group(name="Deli"), "is deli", "is 7; is none"),
     (Enum("Plan", {"PRO": 5}).PRO, "is 5.0; is Plan.PRO; contains pro; at least 5", "is 6"),
@@ -103,6 +118,15 @@ def test_comparison_gives_what_the_sentence_says(settings, value, true, false):
     settings.TIME_ZONE = "Europe/Berlin"
     expected = dict.fromkeys(true.split("; "), True) | dict.fromkeys(false.split("; "), False)
     assert dict(zip(expected, holding(value, expected), strict=True)) == expected
+
+
+@pytest.mark.parametrize(
+    "text", ["x at least 24:00", "x before 24:01", "x before 9999-12-31 24:00"]
+)
+def test_no_time_comes_after_the_end_of_the_day(text):
+    with pytest.raises(SchemaError, match="needs one number"):
+        distinct_conditions([text])
+    assert not parse_condition(text).is_meant_for(Visitor(x=dt.time(20)))
 
 
 @pytest.mark.django_db
