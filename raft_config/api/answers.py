@@ -157,6 +157,7 @@ class ExplanationSerializer(Serializer):
     source_ = s.ChoiceField(SOURCES)
     condition = s.CharField(help_text="The condition that matched.", allow_null=True)
     reason = s.CharField(help_text="The explanation, for display.")
+    is_certain = s.BooleanField(help_text="False if the real visitor may get another value.")
     verdicts = VerdictSerializer(many=True, help_text="What became of each condition.")
 
 

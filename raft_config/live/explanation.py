@@ -25,6 +25,7 @@ from .cache import state
 from .pins import current, pinned
 from .reader import Reader
 from .segment_uses import is_visible, no_such_list
+from .typed_attributes import depends_on_type, with_site_types
 from .visible_accounts import accounts_for
 from .visiting import for_everybody
 from .visitors import Visitor, current_visitor, is_node_built_in
@@ -233,6 +234,7 @@ def failed_clause(condition: Condition, visitor: Visitor) -> Clause | None:
 def _check_comparisons(condition: Condition, visitor: Visitor) -> _ConditionCheck:
     unknown = set()
     has_hidden_list = False
+    untyped = ""
     for clause in condition.comparisons:
         holds = clause.holds(visitor)
         if clause.segment and not is_visible(clause.segment, visitor.reader):
@@ -243,6 +245,8 @@ def _check_comparisons(condition: Condition, visitor: Visitor) -> _ConditionChec
             )
         elif _is_unknown(clause.attribute, visitor) and not _lists_username(clause, holds=holds):
             unknown.add(clause.attribute)
+        elif depends_on_type(clause, visitor):
+            untyped = clause.attribute
         elif not holds:
             facts = {"condition": clause.phrase, "who": visitor_name(visitor)}
             reason = _("“%(condition)s” does not hold for %(who)s") % facts
@@ -251,6 +255,9 @@ def _check_comparisons(condition: Condition, visitor: Visitor) -> _ConditionChec
         return _ConditionCheck(None, _("it depends on a list that you may not view"))
     if unknown:
         return _unavailable(unknown)
+    if untyped:
+        reason = _("it depends on whether %s is a number or a text on this site")
+        return _ConditionCheck(None, reason % untyped)
     return _ConditionCheck(holds=True, reason=_("it holds for %s") % visitor_name(visitor))
 
 
@@ -391,7 +398,7 @@ def described_visitor(
     Raises InvalidCommandError for an unknown user or a malformed attribute.
     """
     attributes: dict[str, Any] = {}
-    for name, values in typed_attributes(known).items():
+    for name, values in with_site_types(typed_attributes(known)).items():
         has_several = len(set(values)) > 1 and name not in SINGLE_VALUED
         attributes[name] = values if has_several else values[-1]
     user = find_user(username, reader) if username else None

@@ -7,7 +7,6 @@ for an example visitor. If that value is None, a mismatch is found only by a rea
 from __future__ import annotations
 
 import datetime as dt
-import logging
 import re
 from collections.abc import Collection, Iterator
 from dataclasses import replace
@@ -17,16 +16,12 @@ from typing import Any, Final
 
 from django.utils.translation import gettext as _
 
-from ...live.attribute_checks import example_attributes
-from ...live.attributes import ATTRIBUTES, evaluated
-from ...live.hand_over import Lookups
-from ...live.visiting import for_everybody
+from ...live.attribute_checks import evaluated_example, example_attributes
+from ...live.attributes import ATTRIBUTES
 from ...schema.conditions import Clause
 from ...schema.conditions.comparisons import is_in_order, is_time
 from ...schema.conditions.operators import EQUALITIES, ORDERS
 from ...schema.text import parse_date
-
-logger = logging.getLogger("raft_config")
 
 _HOUR: Final = r"(?P<hour>[01]?\d|2[0-3])(?:[.h](?P<minute>[0-5]\d)|h)?"
 
@@ -42,21 +37,12 @@ def type_warnings(clauses: Collection[Clause]) -> Iterator[str]:
     # ordering comparison, such as "at least".
     ordered_attributes = {clause.attribute for clause in own if clause.operator in ORDERS}
     for name in ordered_attributes:
-        examples[name] = _evaluated_or_none(name, examples.get(name))
+        examples[name] = evaluated_example(name, examples.get(name))
     for clause in own:
         example = examples.get(clause.attribute)
         warning = _mismatch_warning(clause, example) or _midnight_warning(clause, example)
         if warning:
             yield warning
-
-
-def _evaluated_or_none(name: str, example: Any) -> Any:
-    try:
-        with for_everybody():
-            return evaluated(example, Lookups())
-    except Exception:
-        logger.info("The attribute %s needs a real visitor", name, exc_info=True)
-        return None
 
 
 def _shows_type(example: Any, operator: str) -> bool:

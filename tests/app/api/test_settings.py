@@ -294,6 +294,16 @@ def test_api_explains_which_value_a_user_gets(api, logged_in):
     }
 
 
+@pytest.mark.parametrize(("example", "is_certain"), [(0, True), (None, False)])
+def test_api_says_whether_it_knows_the_type_of_an_attribute(
+    api, update_raft_config, example, is_certain
+):
+    update_raft_config(CONTEXT=lambda _request: {"total": example})
+    change({"MAX_ITEMS": Conditional(20, {"total less than 49.5": 30})})
+    data = api.get("MAX_ITEMS/explain/?with=total=49.20").data
+    assert (data["is_certain"], data["value"] == 30) == (is_certain, is_certain)
+
+
 # -- how current a node is
 
 
