@@ -194,10 +194,10 @@ def check_flags_in_code(_config: RaftConfig) -> Iterator[CheckMessage]:
     I065: waffle ignores the further words, but here the page fails.
     """
     from .source import (  # noqa: PLC0415 - rarely needed
-        flag_tags,
         project_files,
         project_names,
         template_names,
+        template_tags,
     )
 
     if schema.problems():
@@ -210,7 +210,7 @@ def check_flags_in_code(_config: RaftConfig) -> Iterator[CheckMessage]:
             yield Warning(problem, obj=use.place, id="raft_config.W061")
         for place, problem in template_names.undeclared_in_template(file):
             yield Info(problem, obj=place, id="raft_config.I063")
-        for line in flag_tags.lines_with_extra_words(file, project_names.OURS):
+        for line in template_tags.lines_with_extra_words(file.text, project_names.OURS):
             yield Info(
                 "{% flag %} takes only one name, so this template fails.",
                 hint="Remove the words after the first name, which waffle ignores. To require two "

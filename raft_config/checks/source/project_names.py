@@ -20,6 +20,7 @@ from ...schema import declared, present_names
 from ...schema.declarative import attributes, registry
 from ...schema.flag_names import declared_name, is_choice, setting_name
 from .project_files import SourceFile
+from .template_tags import FLAG_TAGS, tags_in, without_comments
 
 OURS: Final = "raft_config"
 WAFFLE: Final = "waffle"
@@ -55,14 +56,7 @@ _DECLARING: Final = re.compile(r"SETTINGS|FIELDSETS|CONSTANCE_CONFIG\w*")
 _WORD: Final = re.compile(r"\w+")
 _QUOTED: Final = re.compile(r"""(?=(["'`])([^"'`\n]{1,200})\1)""")
 _TAG_ARGUMENT: Final = re.compile(r"""\{%\s*(?:flag|setting)\s+("[^"\n]+"|'[^'\n]+'|\w+)""")
-_NOT_RENDERED: Final = re.compile(
-    r"\{#[^\n]*?#\}|\{%\s*(comment|verbatim)\b(?s:.*?)\{%\s*end\1\b",
-)
-_LOAD_OR_FLAG: Final = re.compile(
-    r"""\{%\s*load\s(?P<libraries>[^%\n]*)%\}"""
-    r"""|\{%\s*(?P<tag>flag|switch|sample)\s+(?P<name>[^\n]+?)%\}"""
-    r"""|\bwaffle\.(?P<function>flag|switch|sample)\((?P<argument>[^)]*)\)"""
-)
+_JINJA_CALL: Final = re.compile(r"\bwaffle\.(flag|switch|sample)\(([^)]*)\)")
 _LITERAL: Final = re.compile(r""""[^"\n]+"|'[^'\n]+'""")
 
 
@@ -208,31 +202,28 @@ def _flag_in_attribute(file: SourceFile, name: str | None, value: ast.expr) -> I
         yield FlagUse(_string_literal(value), file, value.lineno, _MIXIN_ATTRIBUTES[name], name)
 
 
-def without_comments(template: str) -> str:
-    """Remove comments and verbatim blocks from a template, but keep its line numbers."""
-    return _NOT_RENDERED.sub(lambda match: "\n" * match[0].count("\n"), template)
-
-
 def _flags_in_template(file: SourceFile, text: str, first_line: int) -> Iterator[FlagUse]:
+    # Both apps have a tag "flag", and the later `load` wins. Without one, it may be a builtin.
+    owners = {"flag": PROJECT}
+    for tag in tags_in(text, first_line):
+        match tag.words:
+            case ["load", *libraries]:
+                for library in libraries:
+                    if library == OURS:
+                        owners["flag"] = OURS
+                    elif library == "waffle_tags":
+                        owners = dict.fromkeys(FLAG_TAGS, WAFFLE)
+            case [name, *arguments] if name in owners and arguments:
+                yield FlagUse(_unquoted(" ".join(arguments)), file, tag.line, owners[name], name)
     rendered = without_comments(text)
-    tag_owners: dict[str, str] = {}  # both apps have a tag "flag", and the later `load` wins
-    for match in _LOAD_OR_FLAG.finditer(rendered):
-        if match["libraries"]:
-            for library in match["libraries"].split():
-                if library == OURS:
-                    tag_owners["flag"] = OURS
-                elif library == "waffle_tags":
-                    tag_owners = dict.fromkeys(("flag", "switch", "sample"), WAFFLE)
-            continue
-        line = first_line + rendered.count("\n", 0, match.start())
-        argument = (match["name"] or match["argument"] or "").strip()
-        flag = argument[1:-1] if _LITERAL.fullmatch(argument) else ""
-        if match["function"]:  # in Jinja
-            yield FlagUse(flag, file, line, WAFFLE, match["function"])
-        elif app := tag_owners.get(match["tag"]):
-            yield FlagUse(flag, file, line, app, match["tag"])
-        elif match["tag"] == "flag":  # the library may be among the engine's builtins
-            yield FlagUse(flag, file, line, PROJECT, "flag")
+    for call in _JINJA_CALL.finditer(rendered):
+        line = first_line + rendered.count("\n", 0, call.start())
+        yield FlagUse(_unquoted(call[2].strip()), file, line, WAFFLE, call[1])
+
+
+def _unquoted(argument: str) -> str:
+    """The text of a quoted argument in a template; "" for anything else."""
+    return argument[1:-1] if _LITERAL.fullmatch(argument) else ""
 
 
 def _string_literal(node: ast.AST) -> str:

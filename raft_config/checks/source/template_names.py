@@ -19,7 +19,8 @@ from ...conf import close_match
 from ...schema import declared
 from ...schema.flag_names import setting_name
 from .project_files import ProjectFiles, SourceFile, own_template_folders, project_folders
-from .project_names import OURS, is_config, without_comments
+from .project_names import OURS, is_config
+from .template_tags import Tag, tags_in
 
 TEMPLATE_WORDS: Final = ("config.", OURS)
 """A template that reads a setting contains one of these."""
@@ -30,7 +31,6 @@ _CONSTANCE_PROCESSOR: Final = "constance.context_processors.config"
 _COMPONENTS: Final = frozenset({".jsx", ".tsx", ".vue", ".svelte", ".astro"})
 """The front end's files, which use double braces too."""
 
-_TAG: Final = re.compile(r"\{%[^{}]*%\}|\{\{[^{}]*\}\}")
 _STRING_OR_ATTRIBUTE: Final = re.compile(r""""[^"]*"|'[^']*'|(?<![\w.])config\.(?P<name>\w+)""")
 _SETTING_WITHOUT_DEFAULT: Final = re.compile(
     r"""\{%\s*setting\s+["'](?P<name>[^"']+)["']\s*(as\s+\w+\s*)?%\}"""
@@ -49,17 +49,17 @@ _BUILDS_CONTEXT: Final = re.compile("context|dict|render|update")
 def undeclared_in_template(file: SourceFile) -> Iterator[tuple[str, str]]:
     """Yield (place, message) for each undeclared setting that the file seems to read."""
     tags = _tags_of(file)
-    has_own_config = any(_OWN_VARIABLE.search(tag[0]) for tag in tags)
+    has_own_config = any(_OWN_VARIABLE.search(tag.text) for tag in tags)
     for tag in tags:
         names = []
-        if match := _SETTING_WITHOUT_DEFAULT.fullmatch(tag[0]):
+        if match := _SETTING_WITHOUT_DEFAULT.fullmatch(tag.text):
             names = [setting_name(match["name"])]
         elif not has_own_config:
-            attributes = filter(None, _STRING_OR_ATTRIBUTE.findall(tag[0]))
+            attributes = filter(None, _STRING_OR_ATTRIBUTE.findall(tag.text))
             names = [name for name in attributes if _is_meant_as_setting(name)]
         for name in names:
             if name not in declared():
-                yield _place_of(tag, file), _message(name)
+                yield file.place(tag.line), _message(name)
 
 
 def reads_without_processor() -> list[tuple[str, str]]:
@@ -90,11 +90,11 @@ def _django_templates(word: str) -> Iterator[SourceFile]:
 
 def _first_read(file: SourceFile) -> tuple[str, str] | None:
     for tag in _tags_of(file):
-        if _OWN_VARIABLE.search(tag[0]):
+        if _OWN_VARIABLE.search(tag.text):
             return None
-        for name in _STRING_OR_ATTRIBUTE.findall(tag[0]):
+        for name in _STRING_OR_ATTRIBUTE.findall(tag.text):
             if name in declared():
-                return _place_of(tag, file), name
+                return file.place(tag.line), name
     return None
 
 
@@ -123,15 +123,10 @@ def _passes_config(file: SourceFile, node: ast.AST) -> bool:
     return False
 
 
-def _tags_of(file: SourceFile) -> list[re.Match[str]]:
+def _tags_of(file: SourceFile) -> list[Tag]:
     if file.path.suffix in _COMPONENTS:
         return []
-    return list(_TAG.finditer(without_comments(file.text)))
-
-
-def _place_of(tag: re.Match[str], file: SourceFile) -> str:
-    line = 1 + tag.string.count("\n", 0, tag.start())
-    return file.place(line)
+    return list(tags_in(file.text))
 
 
 def _is_meant_as_setting(attribute: str) -> bool:

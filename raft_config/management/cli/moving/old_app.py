@@ -10,7 +10,6 @@ from typing import Final
 
 from django.utils.translation import gettext as _
 
-from ....checks.source.flag_tags import lines_with_extra_words
 from ....checks.source.project_files import ProjectFiles, SourceFile, project_folders
 from ....checks.source.project_names import (
     FLAG_WORDS,
@@ -18,8 +17,8 @@ from ....checks.source.project_names import (
     FlagUse,
     flag_uses_in,
     flags_read_in,
-    without_comments,
 )
+from ....checks.source.template_tags import lines_with_extra_words, without_comments
 from .constance_code import uses_that_differ
 
 CONSTANCE: Final = "constance"
@@ -140,7 +139,7 @@ def _tags_that_differ(file: SourceFile) -> Iterator[tuple[int, str]]:
         "waffle reads only the first name in this tag. Remove the words after it, or the page "
         "fails with raft_config."
     )
-    for line in lines_with_extra_words(file, WAFFLE):
+    for line in lines_with_extra_words(file.text, WAFFLE):
         yield line, text
 
 
