@@ -83,10 +83,9 @@ def _cluster_page_name() -> str:
 
     Every admin page shows this name, so avoid loading the node on a site that cannot have peers.
     """
-    from ..conf import ETCD, get_config  # noqa: PLC0415 - not needed at startup
+    from ..conf import get_config  # noqa: PLC0415 - not needed at startup
 
-    config = get_config()
-    if not (config.may_have_peers or config.engine == ETCD):
+    if not get_config().may_be_in_cluster:
         return _("status")
     from ..cluster.report.status import is_single_site  # noqa: PLC0415
 

@@ -18,7 +18,6 @@ import os
 import threading
 import time
 from functools import lru_cache
-from typing import TYPE_CHECKING, cast
 
 from django.db import Error as DatabaseFailure
 from django.db import connections
@@ -44,9 +43,6 @@ from ..process.threads import start_thread
 from ..storage.local.version_file import version_file_of
 from ..storage.write_faults import is_fault_of_database
 from .jobs import send_notifications, supervise_rollouts, unused_files
-
-if TYPE_CHECKING:
-    from ..node.etcd.node import EtcdNode
 
 logger = logging.getLogger("raft_config")
 
@@ -89,12 +85,8 @@ def drive_to_catch_up(node: Node, seconds: float) -> None:
     Raises like `drive_or_raise`, and the errors of etcd.
     """
     node.copies.require_original()
-    if node.config.engine == ETCD:
-        # A tick would register this process in etcd, where it might become the leader.
-        cast("EtcdNode", node).pull()
-    else:
-        join_cluster()
-        node.run_for(seconds, as_standby=True)
+    join_cluster()
+    node.catch_up_for(seconds)
 
 
 @lru_cache(maxsize=1)

@@ -80,7 +80,7 @@ def import_after_migrate(using: str, stdout: Any, verbosity: int = 1) -> None:
         )
     except CommandError as error:
         # A cluster has no leader until its nodes start, and they start only after `migrate`.
-        is_cluster = get_config().is_in_cluster or get_config().may_have_peers
+        is_cluster = get_config().may_be_in_cluster
         if not is_cluster or error.returncode not in (Exit.TRY_AGAIN, Exit.OUTCOME_UNKNOWN):
             raise
         advice = _(
