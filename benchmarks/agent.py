@@ -90,9 +90,11 @@ def changes_per_second(threads: int, keys: int, seconds: float) -> float:
     from raft_config import config  # noqa: PLC0415 - needs Django set up
 
     names = [f"KEY_{number}" for number in range(keys)]
-    return per_second(
-        lambda: lambda n: config.update(dict.fromkeys(names, str(n))), threads, seconds
-    )
+
+    def change(number: int) -> int:  # the threads take turns, so one may wait long
+        return config.update(dict.fromkeys(names, str(number)), timeout_seconds=60)
+
+    return per_second(lambda: change, threads, seconds)
 
 
 if __name__ == "__main__":

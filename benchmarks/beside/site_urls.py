@@ -16,7 +16,7 @@ from .load import Client
 @csrf_exempt
 def change(request: HttpRequest) -> HttpResponse:
     """Set the first key to the body."""
-    return HttpResponse(str(config.set("KEY_0", request.body.decode())))
+    return HttpResponse(str(config.set("KEY_0", request.body.decode(), timeout_seconds=60)))
 
 
 def show(_request: HttpRequest) -> HttpResponse:

@@ -6,7 +6,6 @@ if somebody else was first. `list_items` makes such plans for a list, and `flag_
 
 from __future__ import annotations
 
-import random
 import time
 from collections.abc import Callable
 from dataclasses import dataclass, field
@@ -23,16 +22,11 @@ from ..building.command_builder import Author
 from ..forecasting.consequences import Effects
 from ..forecasting.trial import Present
 from ..sending.delivery import catch_up, earlier_answer, read_latest
+from .backoff import back_off
 from .plan import ChangePlan
 
 MAX_ATTEMPTS: Final = 100
 """This can be high, because each conflict means that another edit has succeeded."""
-FIRST_PAUSE_ATTEMPTS: Final = 16
-"""The first pause takes at most as long as this many attempts. The limit then doubles each time."""
-MAX_PAUSE_SECONDS: Final = 2.0
-
-# Processes that were seeded alike must not pause alike.
-_random: Final = random.SystemRandom()
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -51,7 +45,7 @@ class ListEdit(ChangePlan):
                 return ChangePlan.make(plan, author)
             except ConflictError:
                 author = author.after_conflict()
-            _pause(attempt, time.monotonic() - begun_at)
+            back_off(attempt, time.monotonic() - begun_at)
             catch_up(author.timeout_seconds)
             plan = self.plan_again()
             if plan.is_empty:  # perhaps by a retry with the same request id
@@ -70,12 +64,6 @@ class ListEdit(ChangePlan):
         """Compare only the edited items, because others may have edited the list since."""
         (name,) = self.names
         return name not in stored.names or self.lacks_edit(stored.state_of(name))
-
-
-def _pause(attempt: int, attempt_seconds: float) -> None:
-    """Let the others go first: each attempt that fails leaves the whole list in the log."""
-    longest = min(MAX_PAUSE_SECONDS, attempt_seconds * FIRST_PAUSE_ATTEMPTS * 2 ** (attempt - 1))
-    time.sleep(_random.uniform(0, longest))
 
 
 def current_edit(name: str, plan_edit: Callable[[], ListEdit], author: Author) -> ListEdit | None:

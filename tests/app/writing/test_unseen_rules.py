@@ -7,11 +7,11 @@ import pytest
 
 from raft_config import Conditional, config, history
 from raft_config.conf import get_config
-from raft_config.exceptions import ConflictError
+from raft_config.exceptions import ConflictError, UnavailableError
 from raft_config.node.raft import raft_node
 from raft_config.state_machine import Command
-from raft_config.writing.building import plain_values
 from raft_config.writing.building.command_builder import encoded
+from raft_config.writing.planning import backoff
 from raft_config.writing.sending import delivery
 
 from ...support.peers import PATIENCE_SECONDS, put
@@ -71,7 +71,7 @@ def test_conflict_names_only_the_settings_whose_index_the_caller_has_given(clust
 @pytest.fixture
 def elsewhere(deploy, tmp_path, monkeypatch):
     """Set FEE in another container: it has the same database, but shares no memory."""
-    monkeypatch.setattr(plain_values, "_contested_until", {})
+    monkeypatch.setattr(backoff, "MAX_PAUSE_SECONDS", 0)
     config.FEE = 6
     numbers = iter(range(100))
     with closing(raft_node(replace(get_config(), version_file=tmp_path / "other"))) as other:
@@ -107,7 +107,7 @@ def test_containers_that_take_turns_keep_each_other_s_rules(elsewhere):
     assert last("FEE") == (9, ADA)
 
 
-@pytest.mark.parametrize("earlier", [[], [7]])
+@pytest.mark.parametrize("earlier", [[], [7], [7] * 5])
 def test_rule_that_is_stored_at_the_last_moment_is_kept(elsewhere, monkeypatch, earlier):
     values = [*earlier, Conditional(6, ADA)]
     overtake(monkeypatch, *(lambda value=value: elsewhere(value) for value in values))
@@ -123,19 +123,38 @@ def test_retry_after_a_lost_race_changes_nothing_again(elsewhere, monkeypatch):
     assert config.FEE == 10
 
 
-def test_programs_that_keep_overwriting_a_value_do_not_starve(elsewhere, monkeypatch):
-    sent = overtake(monkeypatch, *[lambda: elsewhere(7)] * 10)
-    config.FEE = 9
-    config.FEE = 10
-    assert [bool(command.expected) for command in sent] == [True, True, False, False]
-    assert config.FEE == 10
-
-
-def test_contest_is_forgotten_after_a_while(elsewhere, monkeypatch):
-    monkeypatch.setattr(plain_values, "CONTESTED_SECONDS", 0)
-    overtake(monkeypatch, *[lambda: elsewhere(7)] * 2, lambda: elsewhere(Conditional(7, ADA)))
+def test_write_after_a_contest_still_keeps_a_new_rule(elsewhere, monkeypatch):
+    overtake(monkeypatch, *[lambda: elsewhere(7)] * 3)
+    config.FEE = 8
+    overtake(monkeypatch, lambda: elsewhere(Conditional(7, ADA)))
     config.FEE = 9
     assert last("FEE") == (9, ADA)
+
+
+def test_write_that_keeps_losing_gives_up_at_its_timeout_and_can_be_repeated(
+    elsewhere, monkeypatch
+):
+    overtake(monkeypatch, *[lambda: elsewhere(7)] * 2)
+    with pytest.raises(UnavailableError, match="others kept changing FEE"):
+        config.set("FEE", 9, request_id="once", timeout_seconds=0)
+    assert last("FEE") == (7, {})
+    config.set("FEE", 9, request_id="once")
+    assert last("FEE") == (9, {})
+
+
+def test_process_that_was_only_behind_needs_no_time_to_try_again(elsewhere, monkeypatch):
+    overtake(monkeypatch, lambda: elsewhere(7))
+    config.set("FEE", 9, timeout_seconds=0)
+    assert config.FEE == 9
+
+
+def test_longest_request_id_survives_lost_races(elsewhere, monkeypatch):
+    request_id = "x" * 254
+    overtake(monkeypatch, *[lambda: elsewhere(7)] * 3)
+    index = config.set("FEE", 9, request_id=request_id)
+    config.FEE = 10
+    assert config.set("FEE", 9, request_id=request_id) == index
+    assert config.FEE == 10
 
 
 def test_each_write_of_one_process_takes_one_entry(deploy):

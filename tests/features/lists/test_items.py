@@ -11,7 +11,7 @@ from django.core.validators import MaxLengthValidator, MinLengthValidator
 from raft_config import Conditional, Setting, approvals, config, history
 from raft_config.exceptions import ConflictError, InvalidCommandError
 from raft_config.flags import add_to_flag, remove_from_flag
-from raft_config.writing.planning import list_edits
+from raft_config.writing.planning import backoff, list_edits
 from raft_config.writing.planning.plan import ChangePlan
 from tests.app.api.conftest import Api
 from tests.app.approvals.conftest import filed
@@ -41,7 +41,7 @@ def first(monkeypatch):
         return make(plan, author)
 
     monkeypatch.setattr(ChangePlan, "make", overtaken)
-    monkeypatch.setattr(list_edits, "MAX_PAUSE_SECONDS", 0)
+    monkeypatch.setattr(backoff, "MAX_PAUSE_SECONDS", 0)
     return lambda *writes: rivals.extend(writes)
 
 
