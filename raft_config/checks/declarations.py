@@ -65,8 +65,9 @@ def check_declared(config: RaftConfig) -> Iterator[CheckMessage]:
     if problem:
         yield Error(
             f"{', '.join(secrets)}: a secret {problem}",
-            hint="Secrets are encrypted in the log and at rest. One that each node takes from its "
-            "own environment instead has env='...'.",
+            hint="Then enter the value in the admin, or send it on standard input: manage.py "
+            f"raft_config set {secrets[0]} - <file. Secrets are encrypted in the log and at rest. "
+            "One that each node takes from its own environment instead has env='...'.",
             id="raft_config.E019",
         )
     for name, setting in declared.items():

@@ -102,11 +102,12 @@ def needs_reencryption(text: str) -> bool:
 
 def obstacle() -> str:
     """Why this process cannot encrypt secrets; "" if it can."""
+    missing = []
     if find_spec("cryptography") is None:
-        return "needs the package cryptography: pip install 'raft_config[secrets]'"
+        missing.append("needs the package cryptography: pip install 'raft_config[secrets]'")
     if not get_config().encryption_keys:
-        return f"needs {name_of('ENCRYPTION_KEYS')}. {MAKE_KEY}"
-    return ""
+        missing.append(f"needs {name_of('ENCRYPTION_KEYS')}. {MAKE_KEY}")
+    return ". It also ".join(missing)
 
 
 def _ring(error_class: type[SchemaError]) -> tuple[Fernet, ...]:

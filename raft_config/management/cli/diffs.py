@@ -17,7 +17,7 @@ from ...live.setting_state import state_in
 from ...live.value_set import Loaded
 from ...schema import MASK, Conditional, SchemaError, Setting, setting_of
 from ...schema.files import StoredFile
-from ...schema.formatting import described_text, json_value, written_text
+from ...schema.formatting import described_text, display, json_value, written_text
 from ...schema.kinds import ITEM_KINDS
 from ...schema.stored_format import parse_typed
 from ...schema.strict_json import plain_value
@@ -31,8 +31,10 @@ def value_text(setting: Setting, value: Any) -> str:
     """Return the value as a string that `set` accepts."""
     if setting.is_secret:
         return MASK
-    if value and setting.checks_items and setting.items.kind in ITEM_KINDS:
-        return json.dumps([write(item) for item in plain_value(value)])
+    if value and isinstance(value, list | tuple) and setting.items.kind in ITEM_KINDS:
+        if setting.checks_items:
+            return json.dumps([write(item) for item in plain_value(value)])
+        return display(setting, value)  # in JSON, this list would take "1.50" for a string
     return setting.write(value)
 
 

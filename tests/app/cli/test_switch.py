@@ -1,9 +1,13 @@
 """switch-off, resume."""
 
+from contextlib import closing
+
 import pytest
 
 from raft_config import Conditional, Setting, config, history
 from raft_config.live.cache import latest
+from raft_config.management.cli.terminal import Exit
+from tests.support.peers import Peers, adopt, make_node
 
 from .conftest import run
 
@@ -111,3 +115,13 @@ class TestSeveralNames:
 def test_resume_accepts_a_setting_that_could_not_be_switched_off():
     assert run("switch-off", "SITE_NAME").code == 1
     assert "It was not switched off" in run("resume", "SITE_NAME").out
+
+
+def test_switch_off_without_a_leader_names_the_environment(raft_settings, update_raft_config):
+    update_raft_config(SETTINGS={"A": Setting(True, env="SHOP_A"), "B": Setting(True)})
+    with closing(adopt(make_node(Peers()))):
+        ended = run("switch-off", "A", "B", "--timeout=0.01")
+        assert "environment" not in run("resume", "A", "--timeout=0.01").error
+    assert ended.code == Exit.TRY_AGAIN
+    assert "override A with the environment variable SHOP_A on each node" in ended.error
+    assert 'add env="B" to the declaration of B' in ended.error

@@ -238,6 +238,15 @@ def test_without_cryptography_a_secret_is_refused(ids, monkeypatch):
     assert ids({**CLUSTER, "SETTINGS": A_SECRET, "ENCRYPTION_KEYS": [KEY]}) == ["E019"]
 
 
+def test_check_of_a_first_secret_names_all_that_is_missing(set_raft_config, database, monkeypatch):
+    monkeypatch.setattr(encryption, "find_spec", lambda _: None)
+    set_raft_config(CLUSTER, SETTINGS={"TOKEN": Setting("", secret=True)})
+    (message,) = run_checks(tags=["raft_config"], databases=[])
+    assert "pip install 'raft_config[secrets]'. It also needs" in message.msg
+    assert "ENCRYPTION_KEYS" in message.msg
+    assert "raft_config set TOKEN - <file" in message.hint
+
+
 def test_raft_config_as_a_whole_may_be_wrong(settings, database):
     settings.RAFT_CONFIG = ["NODE_ID"]
     (message,) = run_checks(tags=["raft_config"], databases=[])

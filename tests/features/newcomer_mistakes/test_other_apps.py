@@ -145,6 +145,7 @@ def test_help_of_the_command_names_the_folder_of_the_manual(monkeypatch):
         (["doctor", "--json"], "There is no action doctor. Run: manage.py raft_doctor\n"),
         (["restore", "--wrong"], "manage.py raft_config restore: error"),  # an action too
         (["switch-on", "A"], "There is no action switch-on. Run: manage.py raft_config resume\n"),
+        (["undo", "7"], "There is no action undo. Run: manage.py raft_config revert\n"),
         (["config"], "invalid choice"),
         (["stats"], "invalid choice"),
         ([], "ACTION"),
