@@ -106,7 +106,9 @@ class Cluster:
 
     def environment(self, node: Node) -> dict[str, str]:
         """What demo_site.settings reads."""
-        founders = self.nodes[: self.founders]
+        # With PEERS, even one node counts as a cluster, in which rules do not follow a rename.
+        has_peers = self.size > 1 and not node.join
+        peers = self.nodes[: self.founders] if has_peers else ()
         return {
             "DJANGO_SETTINGS_MODULE": "demo_site.settings",
             "NODE_ID": node.node_id,
@@ -114,9 +116,7 @@ class Cluster:
             "DATA_DIR": str(node.folder),
             "SECRET": self.secret,
             "JOIN": node.join,
-            "PEERS": ""
-            if node.join
-            else ",".join(f"{peer.node_id}={peer.raft_url}" for peer in founders),
+            "PEERS": ",".join(f"{peer.node_id}={peer.raft_url}" for peer in peers),
             "SITES": ",".join(f"{peer.node_id}={peer.site_url}" for peer in self.nodes),
         }
 

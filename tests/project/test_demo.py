@@ -60,6 +60,14 @@ def test_file_with_the_secret_is_for_its_owner_only(tmp_path):
     assert (tmp_path / "cluster.json").stat().st_mode & 0o077 == 0
 
 
+def test_one_node_is_a_single_site_until_others_join(tmp_path):
+    single = clusters.plan(Request(tmp_path, nodes=1))
+    assert single.environment(single.node("a"))["PEERS"] == ""
+    clusters.save(single)
+    grown = clusters.plan(Request(tmp_path, nodes=3))
+    assert grown.environment(grown.node("a"))["PEERS"] == "a=http://127.0.0.1:8001/raft"
+
+
 def test_more_nodes_than_last_time_join(tmp_path):
     clusters.save(clusters.plan(Request(tmp_path)))
     cluster = clusters.plan(Request(tmp_path, nodes=5))
