@@ -7,6 +7,7 @@ approval, and miss the scheduled changes.
 from __future__ import annotations
 
 import logging
+import re
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass, replace
@@ -15,9 +16,10 @@ from typing import Any, Final
 from ...conf import get_config
 from ...exceptions import ConflictError, SchemaError
 from ...history.comments import RENAMED
+from ...live.cache import latest
 from ...live.segment_uses import uses_in
 from ...node.node import get_node
-from ...schema import present_names, setting_of
+from ...schema import declared, present_names, setting_of
 from ...schema.conditions.checks import distinct_conditions
 from ...schema.conditions.conditional import Clause, Condition, parse_condition
 from ...schema.conditions.operators import EQUALITIES
@@ -49,6 +51,8 @@ class Rename:
         Return False if other nodes have joined, whose users may differ. Raises like `config.set`.
         """
         is_alone = get_node().state.is_alone
+        if not self._may_be_named():
+            return is_alone
         if is_alone:
             self._rewrite(timeout_seconds)
         for setting, names in names_by_setting(self.attribute).items():
@@ -56,6 +60,18 @@ class Rename:
                 text = "%s still names the %s %r, now called %r. Correct it."
                 logger.warning(text, setting, self.attribute, self.old, self.new)
         return is_alone
+
+    def _may_be_named(self) -> bool:
+        """A quick test that parses no rule. Most renames concern none."""
+        # Quoting and JSON may escape any other character.
+        words = re.findall("[A-Za-z0-9]+", self.old)
+        for _name, text in DatabaseMachine(get_config().database).settings().texts():
+            if all(word in text for word in words):
+                return True
+        # A named list may also come from its default, or from the environment.
+        list_names = [name for name, setting in declared().items() if setting.segment]
+        named_lists = filter(None, map(latest().find_list, list_names))
+        return any(self.old in named_list.texts for named_list in named_lists)
 
     def _rewrite(self, timeout_seconds: float | None) -> None:
         comment = RENAMED[self.attribute] % {"old_name": self.old, "new_name": self.new}

@@ -7,6 +7,7 @@ import pytest
 from django.contrib import admin
 from django.contrib.auth.models import Group, Permission, User
 from django.core import serializers
+from django.core.management import call_command
 from django.db import IntegrityError, connection, transaction
 from django.db.models import F, Value
 from django.db.models.functions import Concat
@@ -162,6 +163,8 @@ def test_new_name_cannot_add_to_a_rule(name):
     user = rename("ann", name)
     assert config.context(user=user).CHAT
     assert not config.context(user="ben").CHAT
+    rename(name, "anna")
+    assert rules_of("CHAT") == ["user is anna"]
 
 
 def test_two_users_can_swap_their_names_in_a_transaction():
@@ -264,12 +267,64 @@ def test_save_does_not_wait_for_a_rewrite_that_hangs(monkeypatch):
     assert rules_of("CHAT") == ["user is annie"]
 
 
-def test_loaddata_is_not_followed():
-    config.CHAT = on_for("user is ann")
+def dump_with_ann_as_anna():
     dump = serializers.serialize("json", User.objects.filter(username="ann"))
-    (row,) = serializers.deserialize("json", dump.replace('"ann"', '"anna"'))
-    row.save()
+    return dump.replace('"ann"', '"anna"')
+
+
+def test_loaddata_is_not_followed(tmp_path):
+    config.CHAT = on_for("user is ann")
+    fixture = tmp_path / "users.json"
+    fixture.write_text(dump_with_ann_as_anna())
+    call_command("loaddata", fixture, verbosity=0)
+    assert User.objects.filter(username="anna").exists()
     assert rules_of("CHAT") == ["user is ann"]
+
+
+def test_raw_save_as_by_django_reversion_is_followed():
+    config.CHAT = on_for("user is ann")
+    (row,) = serializers.deserialize("json", dump_with_ann_as_anna())
+    row.save()
+    assert rules_of("CHAT") == ["user is anna"]
+
+
+def close_in_one_save(user):
+    user.is_active = False
+    user.save()
+
+
+def close_behind_a_stale_instance(user):
+    User.objects.filter(pk=user.pk).update(is_active=False)
+    user.save(update_fields=["username"])
+
+
+@transaction.atomic
+def anonymise_and_then_close(user):
+    user.save()
+    close_in_one_save(user)
+
+
+@transaction.atomic
+def anonymise_and_then_delete(user):
+    user.save()
+    user.delete()
+
+
+@pytest.mark.parametrize(
+    "close",
+    [
+        close_in_one_save,
+        close_behind_a_stale_instance,
+        anonymise_and_then_close,
+        anonymise_and_then_delete,
+    ],
+)
+def test_closed_account_stays_on_the_blocklist(close):
+    config.update({"BLOCKED": ["ann"], "CHAT": UNLESS_BLOCKED})
+    user = User.objects.get(username="ann")
+    user.username = "deleted-1"
+    close(user)
+    assert config.BLOCKED == ["ann"]
 
 
 def test_name_that_another_user_has_too_is_not_followed(monkeypatch):
@@ -355,6 +410,28 @@ def test_login_makes_no_further_query():
     config.CHAT = on_for("user is ann")
     user = User.objects.get(username="ann")
     assert statements_of(lambda: user.save(update_fields=["last_login"])) == ["UPDATE"]
+
+
+def test_save_in_a_transaction_makes_one_further_query():
+    config.CHAT = on_for("user is ann")
+    user = User.objects.get(username="ann")
+    with transaction.atomic():
+        assert statements_of(user.save) == ["SELECT", "UPDATE"]
+
+
+def test_rename_of_somebody_whom_no_rule_names_parses_no_rule(monkeypatch, caplog):
+    config.update({"BETA": ["ann"], "CHAT": FOR_BETA, "CART": on_for("user is ann")})
+    monkeypatch.setattr(renamed_accounts, "parse_cases", None)
+    monkeypatch.setattr(renamed_accounts, "names_by_setting", None)
+    rename("ben", "benno")
+    assert "Correct them" not in caplog.text
+
+
+def test_list_that_comes_from_its_default_is_logged(deploy, caplog):
+    deploy(BETA=Setting(["ann"], type=list[str], segment=True))
+    config.CHAT = FOR_BETA
+    rename("ann", "anna")
+    assert "BETA still names the user 'ann', now called 'anna'. Correct it." in caplog.messages
 
 
 def test_save_makes_no_further_query_while_no_rule_names_a_user():
