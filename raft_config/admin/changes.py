@@ -16,11 +16,7 @@ from ..history.comparison import past_side_of
 from ..history.forecast import forecast
 from ..live.setting_state import state_in
 from ..node.node import get_node
-from ..schema import (
-    labels_of,
-    present_names,
-    stored_name_of,
-)
+from ..schema import labels_of
 from ..state_machine import (
     ROLLOUTS,
     ChangeRequest,
@@ -31,6 +27,7 @@ from ..state_machine import (
 )
 from ..state_machine.state import Plan, Scheduled
 from ..state_machine.switching import changed_text
+from ..storage.rows import whole_schedule
 from ..writing.planning.undo import can_undo_schedule_change, is_too_late_to_undo
 from .bylines import Byline, author_of, author_of_change, sentences_for, sentences_of_request
 from .differences import HtmlStyle
@@ -216,10 +213,9 @@ def _is_undoable(plan: Plan, present: State, user: Any) -> bool:
 def scheduled_rows(stored: Mapping[str, Value], user: Any) -> list[ChangeRow]:
     """One row per pending change: running temporary values first, then scheduled changes."""
     visible = permissions.visible_names(user)
-    scheduled = {row.schedule_id: row for row in records.scheduled()}
-    state = State(dict(stored), {}, scheduled)
+    state = records.pending_state(stored, whole_schedule(records.database()))
     rows = []
-    for firing in forecast(stored, state.scheduled.values(), get_node().clock()):
+    for firing in forecast(state.values, state.scheduled.values(), get_node().clock()):
         row = firing.scheduled
         names = sorted(name for name in firing.texts if visible is None or name in visible)
         names = [name for name in names if not is_internal(name)]
@@ -267,14 +263,8 @@ def _texts_of_running(state: State, end: Scheduled, name: str) -> tuple[str | No
 
 
 def stored_values() -> dict[str, Value]:
-    """The stored values by the current names of their settings."""
-    stored = get_node().storage.values()
-    renamed = {}
-    for name in present_names().values():
-        stored_name = stored_name_of(name, stored)
-        if stored_name is not None:
-            renamed[name] = stored[stored_name]
-    return stored | renamed
+    """The values in the database now, by the names under which they are stored."""
+    return get_node().storage.values()
 
 
 def short_labels(names: Iterable[str]) -> str:

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import Any, Final, NamedTuple
 
 from ..live.segment_uses import is_visible
-from ..schema import label_of, present_names, setting_of
+from ..schema import label_of, present_name, setting_of
 from ..schema.conditions import Condition
 from ..schema.conditions.operators import NEGATIONS
 from ..schema.conditions.phrases import audience
@@ -33,7 +33,7 @@ def labelled_audience(
     clause, *others = condition.clauses
     if others or not clause.segment or clause.operator in NEGATIONS:
         return audience(condition)
-    name = present_names().get(clause.segment, clause.segment)
+    name = present_name(clause.segment)
     setting = setting_of(name)
     if setting is None or not setting.segment or not is_visible(name, reader):
         return audience(condition)

@@ -32,7 +32,7 @@ from ..node.leader_contact import LeaderContact, contact_of
 from ..node.node import get_node
 from ..process.poller import is_polling
 from ..process.refresher import POLL_SECONDS, Refresher
-from ..schema import present_names
+from ..schema import present_name
 from ..state_machine import Origin, Scheduled, Value, is_internal
 from ..state_machine.schedule import is_end
 from ..storage.queries import GRACE_SECONDS
@@ -173,7 +173,6 @@ def _foresee(loaded: Loaded, reach: Reach) -> Foresight:
         return Foresight(loaded, reach, loaded.schedule.due_at, loaded)
     schedule = map(scheduled_from_row, loaded.schedule.rows)
     rows = [row for row in schedule if _is_followed(row, reach)]
-    present = present_names()
     stored = dict(loaded.stored)
     notes = {}
     next_at = math.inf
@@ -185,7 +184,7 @@ def _foresee(loaded: Loaded, reach: Reach) -> Foresight:
         for name, (old, new) in event.texts.items():
             if new == old or is_internal(name):
                 continue
-            notes[present.get(name, name)] = replace(event.scheduled.note, origin=origin.value)
+            notes[present_name(name)] = replace(event.scheduled.note, origin=origin.value)
             if new is None:
                 del stored[name]
             else:

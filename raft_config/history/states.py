@@ -13,7 +13,7 @@ from ..live.segment_uses import SegmentUse, uses_in
 from ..live.setting_state import SettingState, setting_state_of
 from ..node.node import get_node
 from ..process.refresher import refresher_of
-from ..schema import declared, present_names
+from ..schema import declared, present_name
 from ..state_machine import ChangeRequest, Pending, Scheduled, Value, read_scheduled
 from ..storage.local.version_file import VERSION
 from ..storage.rows import scheduled_names, temporary_values_during, whole_schedule
@@ -44,11 +44,10 @@ def states_during(
 def _states(
     names: Iterable[str], stored: Mapping[str, Value], schedule: Iterable[Pending]
 ) -> dict[str, SettingState]:
-    present = present_names()
     pending_by_name = defaultdict(list)
     for scheduled in schedule:
         touched = scheduled.names if isinstance(scheduled, ChangeRequest) else scheduled.texts
-        for name in {present.get(name, name) for name in touched}:
+        for name in set(map(present_name, touched)):
             pending_by_name[name].append(scheduled)
     return {name: setting_state_of(name, stored, pending_by_name.get(name, ())) for name in names}
 
@@ -89,9 +88,7 @@ def may_be_scheduled(names: Collection[str]) -> bool:
     if not is_cache_valid and 0 < known_version < version:
         is_cache_valid = recent.has_same_schedules(known_version, version)
     if not is_cache_valid:
-        present = present_names()
-        stored_names = scheduled_names(records.database())
-        scheduled = frozenset(present.get(name, name) for name in stored_names)
+        scheduled = frozenset(map(present_name, scheduled_names(records.database())))
     recent.scheduled_names = token, version, scheduled
     return not scheduled.isdisjoint(names)
 

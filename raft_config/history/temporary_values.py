@@ -11,7 +11,7 @@ from typing import Final
 
 from ..live.setting_state import SettingState, before_and_after, state_in
 from ..models import AnsweredRequest, PlanRecord
-from ..schema import present_names
+from ..schema import present_name
 from ..state_machine import FIRE_PREFIX, Origin, Plan, Record, is_end
 from ..storage.rows import iter_plans
 from . import records
@@ -68,7 +68,7 @@ def find_end_id(change: Record) -> int:
         return change.index if scheduled_end_times([change]) else 0
     if plan.is_cancelled or plan.expires_at is None:
         return 0
-    name = present_names().get(change.name, change.name)
+    name = present_name(change.name)
     if name in plan.values:
         return plan.schedule_id
     for row in plan.replaced:
@@ -79,7 +79,7 @@ def find_end_id(change: Record) -> int:
 
 def replaces_temporary_value(change: Record) -> bool:
     """Whether the value before `change` was set as a temporary one."""
-    name = present_names().get(change.name, change.name)
+    name = present_name(change.name)
     for earlier in records.changes(names=[name], before_index=change.index, limit=SEARCHED_CHANGES):
         old, new = before_and_after(earlier)
         if old.is_off == new.is_off:  # switching off and resuming set no value

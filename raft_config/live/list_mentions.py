@@ -12,7 +12,7 @@ from typing import Final
 from django.apps import apps
 from django.core.exceptions import ValidationError
 
-from ..schema import present_names, setting_of
+from ..schema import present_name, setting_of
 from ..schema.conditions import Clause
 from ..schema.conditions.operators import EQUALITIES
 from .attributes import user_model
@@ -33,7 +33,7 @@ def lists_meant_by(clause: Clause) -> list[str]:
         mention = _MENTION.fullmatch(operand)
         if mention is None:
             return []
-        segment = present_names().get(mention["name"], mention["name"])
+        segment = present_name(mention["name"])
         setting = setting_of(segment)
         if setting is None or not setting.segment:
             return []

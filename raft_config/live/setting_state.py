@@ -22,10 +22,11 @@ from ..schema import (
     Conditional,
     SchemaError,
     Setting,
+    all_names,
     display,
     display_text,
     for_everybody,
-    present_names,
+    present_name,
     setting_of,
     shorten,
 )
@@ -283,9 +284,8 @@ def setting_state_of(
     name: str, stored: Mapping[str, Value], pending: Iterable[Pending] = ()
 ) -> SettingState:
     """Build a setting's state from the stored values and the schedule, under any of its names."""
-    setting = setting_of(name)
-    name = present_names().get(name, name)
-    names = (name, *setting.renamed_from) if setting else (name,)
+    name = present_name(name)
+    names = all_names(name)
 
     values = {candidate: stored[candidate] for candidate in names if candidate in stored}
     stored_name = None
@@ -381,22 +381,13 @@ def _find_end(
         end = end_under(stored_name)
         return end.texts[stored_name] if end else inner_texts(values[stored_name].text)[0]
 
-    if not values:
-        return None
-    # Callers may also list a renamed value under its current name, but the scheduled end refers to
-    # only one of the two names. Drop the copy that has no end.
-    in_use = next(iter(values.values()))
-    names_in_use = [known for known, value in values.items() if value == in_use]
-    copies = [known for known in names_in_use if not end_under(known)]
-    if copies == names_in_use:  # the value is permanent
-        return None
-    stored_names = [known for known in values if known not in copies]
-    end = end_under(stored_names[0])
-    if end is None:
+    name_in_use = next(iter(values), None)
+    end = end_under(name_in_use) if name_in_use else None
+    if name_in_use is None or end is None:
         return None
     # A temporary value may hide a value stored under a former name, which applies again afterwards.
-    restored_text = _first_not_none(map(lasting_text, stored_names))
-    return _chain_ends(name, stored_names[0], end, restored_text, ends)
+    restored_text = _first_not_none(map(lasting_text, values))
+    return _chain_ends(name, name_in_use, end, restored_text, ends)
 
 
 def _chain_ends(

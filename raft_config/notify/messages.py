@@ -27,7 +27,7 @@ from ..history.temporary_values import scheduled_end_times
 from ..history.timeline_text import Wording
 from ..live.setting_state import state_in
 from ..models import Change, PlanRecord
-from ..schema import MASK, label_of, labels_of, present_names, setting_of, shorten
+from ..schema import MASK, label_of, labels_of, present_name, setting_of, shorten
 from ..schema.formatting import written_text
 from ..schema.masking import revealing_unknown
 from ..state_machine import (
@@ -334,7 +334,7 @@ def _build_message(records: Sequence[Record], plan: Plan | None) -> Message:
         return Message("cluster.restored", event.index, event.note)
     if records and records[0].name == ROLLOUTS:
         name = json.loads(str(records[0].new))["waits"]
-        waiting = {present_names().get(name, name): ()}
+        waiting = {present_name(name): ()}
         return Message("rollout.waiting", event.index, event.note, waiting)
     changes: dict[str, Texts] = {}
     request = None
@@ -342,7 +342,7 @@ def _build_message(records: Sequence[Record], plan: Plan | None) -> Message:
         if record.name == REQUEST:
             request = ChangeRequest.from_text(str(record.new))
             continue
-        name = present_names().get(record.name, record.name)  # a change resets the former names
+        name = present_name(record.name)  # a change resets the former names
         old, new = changes.get(name, (None, None))
         changes[name] = (old or record.old, new or record.new)
     if request:

@@ -28,6 +28,7 @@ from ...schema.formatting import counted
 from ...schema.list_changes import ListChange
 from ...schema.list_phrases import difference_in_words
 from ...state_machine import ChangeRequest, Value
+from ...storage.rows import whole_schedule
 from ...writing.checking.missing_names import missing_names
 from ..bylines import Byline, author_of, author_of_change
 from ..long_lists import MAX_WHOLE
@@ -278,7 +279,7 @@ def load_details(
 
 
 def _changeable_schedule_ids(stored: Mapping[str, Value], user: Any) -> set[int]:
-    rows = records.load_schedule(stored)
+    rows = records.pending_state(stored, whole_schedule(records.database())).scheduled.values()
     return {row.schedule_id for row in rows if permissions.may_change_all(user, row.values)}
 
 

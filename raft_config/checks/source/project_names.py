@@ -16,7 +16,7 @@ from django.apps import apps
 
 from ...conf import close_match
 from ...exceptions import ConfigurationError
-from ...schema import declared, present_names
+from ...schema import declared, present_name, present_names
 from ...schema.declarative import attributes, registry
 from ...schema.flag_names import declared_name, is_choice, setting_name
 from .project_files import SourceFile
@@ -246,7 +246,7 @@ def settings_named_in(file: SourceFile) -> set[str]:
 
     settings = declared()
     known_names = {*settings, *present_names()}
-    named = {present_names().get(word, word) for word in words & known_names}
+    named = {present_name(word) for word in words & known_names}
     # The setting SHOP_LIMIT of a `Settings` class can also be read as Shop.LIMIT.
     for owner in registry.classes:
         for attribute_name, attribute in attributes(owner).items():

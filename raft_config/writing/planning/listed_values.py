@@ -11,7 +11,7 @@ from typing import Any
 from ...exceptions import InvalidCommandError, noop
 from ...live.cache import latest
 from ...live.segment_uses import is_visible
-from ...schema import Conditional, present_names
+from ...schema import Conditional, present_name
 from ...schema.conditions import Clause
 from ...schema.conditions.comparisons import text_of
 from ...schema.conditions.operators import EQUALITIES, NEGATIONS, SEGMENTS
@@ -57,7 +57,7 @@ def refuse_if_given_by_list(
                 "%(name)s would stay on for %(value)s, which is in the list %(list)s. Remove it "
                 "from that list first."
             )
-        segment = present_names().get(clause.segment, clause.segment)
+        segment = present_name(clause.segment)
         written = text_of(value, is_exact=True)
         raise InvalidCommandError(problem, name=name, value=written, list=segment)
 

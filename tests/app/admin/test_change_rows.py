@@ -78,7 +78,6 @@ def test_scheduled_change_of_a_renamed_setting_starts_from_its_stored_value(
     plan(20, 1)
     update_raft_config(SETTINGS={"CAP": Setting(10, renamed_from="LIMIT")})
     stored = stored_values()
-    assert stored["CAP"] == stored["LIMIT"]
     (row,) = scheduled_rows(stored, admin_user)
     assert [(step.name, step.old, step.new) for step in row.steps] == [("CAP", "15", "20")]
 
