@@ -141,11 +141,13 @@ def _check_alone(condition: Condition) -> None:
 def _check_after(earlier: Sequence[Condition], condition: Condition) -> None:
     """Reject a condition that earlier ones make unreachable, or whose share no longer fits."""
     taken: defaultdict[str, float] = defaultdict(float)  # keyed by `share_of`
+    shares: defaultdict[str, list[str]] = defaultdict(list)  # likewise
     for before in earlier:
         if not is_within(condition, before):
             continue
         share = ALL if before.share is None else before.share
         taken[before.share_of] = round(taken[before.share_of] + share, 9)
+        shares[before.share_of].append(str(before))
         if max(taken[""], taken[condition.share_of]) >= ALL:
             raise SchemaError(
                 noop("has the condition “%(text)s”, which is never reached after “%(before)s”"),
@@ -155,7 +157,13 @@ def _check_after(earlier: Sequence[Condition], condition: Condition) -> None:
     # "100 %" is a usual way to say "all the others".
     total = round(taken[condition.share_of] + (condition.share or 0), 9)
     if condition.share not in {None, ALL} and total > ALL:
-        raise SchemaError(noop("has a condition for more than %(all)d %% of the visitors"), all=ALL)
+        problem = noop(
+            "has the condition “%(text)s”, which does not fit after “%(before)s”: shares add up, "
+            "and only %(left)s %% of the visitors are left"
+        )
+        named = "; ".join(shares[condition.share_of])
+        left = f"{ALL - taken[condition.share_of]:g}"
+        raise SchemaError(problem, text=condition, before=named, left=left)
 
 
 def is_within(narrow: Condition, wide: Condition) -> bool:
