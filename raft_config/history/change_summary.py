@@ -238,8 +238,8 @@ class _Summarizer:
             yield _Statement(_("roll-out finished") if is_finished else _("roll-out stopped"))
 
     def _gives_everybody(self, rollout: Rollout) -> bool:
-        drops_rules = len(self.after.cases) < len(self.before.cases)
-        return drops_rules and rollout.is_finished_by(self.after.value_text)
+        drops_step = rollout.steps[-1].condition not in dict(self.after.cases)
+        return drops_step and rollout.is_finished_by(self.after.value_text)
 
     def _describe_rules(self, old: Side, new: Side) -> Iterator[_Statement]:
         """Describe the new rules from top to bottom, and then the rules that were removed."""

@@ -12,8 +12,9 @@ from django.utils.formats import number_format
 from django.utils.translation import gettext as _
 
 from ...history.comments import comment_in_words, expected_sentences, translate_generated
-from ...live.rollout import Step
+from ...live.rollout import Rollout, Step
 from ...live.setting_state import SettingState, before_and_after, is_rule_edit
+from ...rollouts.finish import other_audiences, removal_note
 from ...rollouts.guard import GuardOutcome
 from ...rollouts.progress import FINISHED, INTERRUPTED, STATES, TAKEN_BACK, RolloutStatus, status
 from ...schema.conditions import parse_condition
@@ -66,6 +67,9 @@ def rollout_section(details: SettingDetails) -> dict[str, Any]:
         context["starting"] = StartForm(state, details.setting, None)
     if rollout_status is None:
         return context
+    rollout = rollout_status.rollout
+    if state.rollout and rollout.is_at_last_step:
+        context |= _finish(state, rollout, context["summary"].rolled_out_value)
     return context | {
         "timeline": _timeline(rollout_status),
         "note": _note(rollout_status, state),
@@ -74,6 +78,20 @@ def rollout_section(details: SettingDetails) -> dict[str, Any]:
         "events": [
             (author_of(change.note), _event(change)) for change in rollout_status.changes[::-1]
         ],
+    }
+
+
+def _finish(state: SettingState, rollout: Rollout, value: str) -> dict[str, str]:
+    """The button that finishes the roll-out, and the context for `_finish_notes.html`."""
+    others = other_audiences(state, rollout)
+    if others:
+        label = _("Finish with %(value)s for everybody else")
+    else:
+        label = _("Finish with %(value)s for everybody")
+    return {
+        "finish_label": label % {"value": value},
+        "other_audiences": others,
+        "removal_note": removal_note(state, rollout),
     }
 
 

@@ -5,7 +5,7 @@ The usual mistake is to turn a flag on and to add "Beta testers: on", which give
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from itertools import islice
 from typing import Any, Final
 
@@ -226,20 +226,15 @@ def who_keeps_new_value(rollout: Rollout, state: SettingState) -> str:
     new = state_in(state.name, rollout.value)
     if state.is_off or state.problem or new.problem:
         return ""
-    audiences = []
-    for condition, value in state.cases:
-        if is_same(value, new.value):
-            audiences.append(audience(parse_condition(condition), MAX_QUOTED))
-    if is_same(state.value, new.value):
-        if len(audiences) == len(state.cases):
-            return _("Everybody gets the new value, without a guard.")
-        audiences.append(_("visitors who match no rule"))
-    if not audiences:
+    cases = [case for case in state.cases if is_same(case[1], new.value)]
+    is_base_value = is_same(state.value, new.value)
+    if is_base_value and len(cases) == len(state.cases):
+        return _("Everybody gets the new value, without a guard.")
+    others = [_("visitors who match no rule")] if is_base_value else []
+    who = audiences_in_words(state, cases, others)
+    if not who:
         return ""
-    if state.setting and state.setting.is_secret:  # its rules are masked too
-        audiences = [_("some visitors")]
-    text = _("The new value stays, without a guard, for %(condition)s.")
-    return text % {"condition": shorten(for_each(audiences), MAX_AUDIENCES)}
+    return _("The new value stays, without a guard, for %(condition)s.") % {"condition": who}
 
 
 def shares_removed_by_guard(name: str, rollout: Rollout) -> str:
@@ -250,11 +245,21 @@ def shares_removed_by_guard(name: str, rollout: Rollout) -> str:
     removed = [case for case in before.cases if key_of(case) not in kept]
     if not removed:
         return ""
-    audiences = [audience(parse_condition(condition), MAX_QUOTED) for condition, _value in removed]
-    if before.setting and before.setting.is_secret:  # its rules are masked too
-        audiences = [_("some visitors")]
     text = _("An earlier share loses the new value too: %(condition)s.")
-    return text % {"condition": shorten(", ".join(audiences), MAX_AUDIENCES)}
+    return text % {"condition": audiences_in_words(before, removed)}
+
+
+def audiences_in_words(
+    state: SettingState, cases: Sequence[tuple[str, Any]], others: Sequence[str] = ()
+) -> str:
+    """Whom these rules of a setting are for, and `others`, to follow a “for”; "" for nobody."""
+    audiences = [audience(parse_condition(condition), MAX_QUOTED) for condition, _value in cases]
+    audiences += others
+    if not audiences:
+        return ""
+    if state.setting and state.setting.is_secret:  # its rules are masked too
+        return _("some visitors")
+    return shorten(for_each(audiences), MAX_AUDIENCES)
 
 
 def rules_matter(value: Any) -> bool:

@@ -106,6 +106,19 @@ def test_giving_it_to_everybody_asks_first_while_the_guard_cannot_tell(editor):
     assert "It looks good" in history.latest()["LIMIT"].note.comment
 
 
+def test_finish_names_the_rules_that_keep_visitors_out_and_those_that_a_flag_loses(editor):
+    page = f"{LIST}rollout/?name=OPEN"
+    config.OPEN = Conditional(value=False, when={"user is bob": False, "user is ada": True})
+    rollouts.start("OPEN", value=True, steps=[("50 %", "1h")])
+    question = editor.send(page, 200, action="next")
+    for response in (editor.get(page), question):
+        assert "The rules for bob stay, and give another value." in text_of(response)
+        assert "The finish removes the rules for ada," in text_of(response)
+        assert "Finish with “on” for everybody else" in markup_of(response)
+    editor.send_again(question)
+    assert history.latest()["OPEN"].new_value.cases == (("user is bob", False),)
+
+
 def test_last_step_is_paused_without_a_confirmation(editor):
     rollouts.start("LIMIT", 20, [("50 %", "1h")])
     editor.post(PAGE, editor.form(PAGE) | {"action": "pause"})
