@@ -40,6 +40,7 @@ from ..exceptions import (
     PeerUnavailableError,
     PeerUnreachableError,
 )
+from .tracing import without_instrumentation
 
 CONNECT_TIMEOUT_SECONDS: Final = 1.0
 MAX_CONNECTIONS: Final = 64
@@ -100,6 +101,7 @@ class PeerAdapter(HTTPAdapter):
             conn.ca_certs = None
 
 
+@without_instrumentation()
 def post(
     session: Session,
     url: str,

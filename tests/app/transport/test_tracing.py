@@ -230,6 +230,7 @@ def test_everything_works_without_the_tracing_library(lack):
         "def work(): return None\n"
         "with tracing.writing('a'), tracing.asking('raft', 'b'): assert tracing.headers() == {}\n"
         "with tracing.answering('raft', 'a', {'traceparent': 'x'}): pass\n"
+        "with tracing.without_instrumentation(): pass\n"
         "assert tracing.with_current_trace(work) is work\n"
         "assert not tracing.IS_AVAILABLE\n"
     )

@@ -14,6 +14,7 @@ import pytest
 import requests
 
 from ...app.process.databases import program
+from ...app.transport.test_tracing import peer_url  # noqa: F401 - a fixture
 from ...project.test_docs import snippets
 from ...support.peers import PATIENCE_SECONDS, eventually
 from ...support.project import ROOT, Project
@@ -362,3 +363,45 @@ def test_mail_for_mailjet_has_none_of_the_headers_that_it_refuses(project):
     (posted,) = [line for line in output.splitlines() if line.startswith("posted:")]
     assert "MAX_ITEMS" in posted
     assert "Headers" not in posted
+
+
+# -- OpenTelemetry's instrumentation of HTTP calls
+
+CALLS_WITH_BAGGAGE = """
+from contextlib import suppress
+import requests
+from opentelemetry import baggage, context, trace
+from opentelemetry.instrumentation.requests import RequestsInstrumentor
+from opentelemetry.instrumentation.urllib3 import URLLib3Instrumentor
+from opentelemetry.sdk.trace import SpanProcessor, TracerProvider
+from raft_config.conf import get_config
+from raft_config.conf.options import EtcdOptions
+from raft_config.exceptions import RaftConfigError
+from raft_config.node.etcd.client import EtcdClient
+from raft_config.transport.client import transport_for
+
+class Printer(SpanProcessor):
+    def on_end(self, span):
+        print(span.name)
+
+trace.set_tracer_provider(TracerProvider(active_span_processor=Printer()))
+RequestsInstrumentor().instrument()
+URLLib3Instrumentor().instrument()
+context.attach(baggage.set_baggage("customer", "alice"))
+with suppress(RaftConfigError):
+    transport_for(get_config()).call("b", URL, "ping", {}, 60)
+with suppress(RaftConfigError):
+    EtcdClient(EtcdOptions(endpoints=(URL,)), timeout_seconds=60).status(URL)
+with requests.Session() as session:
+    session.trust_env = False
+    session.post(URL, data="the project's own call")
+"""
+
+
+def test_only_the_projects_own_calls_make_http_spans_and_carry_its_baggage(project, peer_url):  # noqa: F811 - a fixture
+    if not find_spec("opentelemetry.instrumentation"):
+        pytest.skip("OpenTelemetry's instrumentation is not installed")
+    url, received = peer_url
+    project.write("program.py", f"import django; django.setup(); URL = {url!r}{CALLS_WITH_BAGGAGE}")
+    assert project.run("program") == "POST\n"
+    assert [headers.get("baggage") for headers in received] == [None, None, "customer=alice"]
