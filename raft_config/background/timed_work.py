@@ -59,7 +59,7 @@ class TimedWork:
             refresher = refresher_of(config)
             worker = refresher.worker
             if has_request:
-                refresher.note_first_request()
+                refresher.idle_polls.note_first_request()
                 warn_without_threads()
                 worker.restart()  # gevent may have patched this process since
             if config.is_single_and_web_driven:

@@ -66,6 +66,14 @@ def test_idle_process_has_the_latest_values_when_the_database_fails():
         assert config.LIMIT == 30
 
 
+def test_web_process_that_has_read_nothing_has_the_values_when_the_database_fails():
+    config.set("LIMIT", 30)
+    refresher_of(get_config()).forget()
+    TimedWork().do_what_is_due()
+    with failing_reads():
+        assert config.LIMIT == 30
+
+
 def test_new_release_corrects_what_is_stored_without_a_write(update_raft_config):
     config.LIMIT = Conditional(10, {"50 %": 20})
     stored = StoredValue.objects.filter(name="LIMIT")

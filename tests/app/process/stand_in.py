@@ -6,6 +6,7 @@ from django.db import OperationalError, connection, connections
 
 from raft_config import config
 from raft_config.conf import get_config
+from raft_config.live.cache import state
 from raft_config.models import Node, StoredValue
 from raft_config.process import refresher as module
 from raft_config.process.refresher import refresher_of
@@ -44,6 +45,12 @@ def pollers():
 
 def refresher():
     return refresher_of(get_config())
+
+
+def be_a_new_process():
+    refresher().worker.stop()
+    state.forget()
+    module.refreshers.clear()
 
 
 def change_in_another_container(limit):
