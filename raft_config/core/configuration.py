@@ -75,12 +75,6 @@ class Configuration:
         """The protocol version that every member speaks."""
         return min((member.version for member in self.members), default=FIRST_VERSION)
 
-    def older_than(self, version: int) -> dict[str, int]:
-        """Map each member that is not known to speak `version` to the version that it speaks."""
-        return {
-            member.node_id: member.version for member in self.members if member.version < version
-        }
-
     def with_member(self, member: Member) -> Configuration:
         """This configuration with the member added; it replaces a member of the same id."""
         others = [other for other in self.members if other.node_id != member.node_id]

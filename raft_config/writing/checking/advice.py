@@ -20,7 +20,6 @@ from django.utils.translation import gettext as _
 
 from ...conf.isolation import wants_hints
 from ...conf.loader import site_languages
-from ...core.state import PROTOCOL_VERSION
 from ...exceptions import RaftConfigError
 from ...history.timeline_text import PLAIN, Wording
 from ...live.attribute_checks import attribute_names
@@ -102,8 +101,7 @@ def _choices(name: str) -> dict[str, str]:
         names = apps.get_model("sites", "Site").objects.values_list("domain", flat=True)
     elif name == NODE and is_node_built_in():
         with suppress(RaftConfigError):  # etcd does not answer
-            # This lists all members, because none supports the next protocol version yet.
-            names = {get_node().node_id, *get_node().older_members(PROTOCOL_VERSION + 1)}
+            names = {get_node().node_id, *get_node().node_ids()}
     return {known_name: known_name for known_name in sorted(names)}
 
 

@@ -78,7 +78,6 @@ def test_nobody_is_a_majority_of_no_members():
 def test_agreed_version_is_the_one_that_every_member_speaks_also_a_learner():
     found = Configuration((Member("a", version=3), Member("b", voter=False, version=2)))
     assert found.agreed_version == 2
-    assert (found.older_than(2), found.older_than(3)) == ({}, {"b": 2})
 
 
 def test_removed_ids_are_remembered_up_to_a_limit_and_forgotten_when_added_again():
