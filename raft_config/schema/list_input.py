@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
@@ -87,8 +86,8 @@ def from_variable(setting: DeclaredType[Any], text: str) -> str:
     list_text = ListText(written_items(setting, setting_labels(setting)))
     text = list_text.with_commas_as_separators(text)
     with suppress(ValidationError):  # `Setting.parse` reports it, and hides a secret
-        if list_text.table_problem(text):  # nobody puts a table into a variable
-            return json.dumps(list_text.parse_lines(text))
+        # Nobody puts a table or a remark into a variable, so write the items unmistakably.
+        return list_text.write(list_text.parse_lines(text))
     return text
 
 

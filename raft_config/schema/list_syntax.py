@@ -1,4 +1,4 @@
-"""The separators and quotes in a typed list, and what tells it from JSON or from a table.
+"""The separators and quotes in a typed list, and how it differs from JSON or from a table.
 
 Nothing here depends on the type of the items. `list_text` has the rest of the format.
 """
@@ -8,11 +8,11 @@ from __future__ import annotations
 import json
 import re
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from itertools import islice
 from typing import Final
 
-from .size import most_items, require_room_for_items, require_room_for_json
+from .size import most_items, require_room_for_json
 from .text import is_empty_word
 
 SEPARATORS: Final = ",;\t\N{FULLWIDTH COMMA}\N{FULLWIDTH SEMICOLON}\N{IDEOGRAPHIC COMMA}،؛"
@@ -26,11 +26,17 @@ CELL: Final = (
     rf"[^\S\t]*|(?P<bare>{_BARE_ITEM}))(?P<end>[{SEPARATORS}]|\Z)"
 )
 _QUOTED_ITEM: Final = rf'"{_WITHIN_QUOTES}"|[{QUOTES}][^{QUOTES}]*[{QUOTES}]'
-QUOTED_ITEM_OR_COMMA: Final = rf"(?<![^,;\s])(?P<item>{_QUOTED_ITEM})(?![^,;\s])|,"
 _BARS: Final = "|\N{BOX DRAWINGS LIGHT VERTICAL}"
 """What sqlite3 and psql print between columns. They never separate items."""
-_ROW: Final = rf'(?=.*[\d"])[\d"\s.+\-{SEPARATORS}{_BARS}]+'
-"""A line of numbers and quoted cells, after each quoted cell was replaced with one quote."""
+_WITHIN_CELL: Final = rf"[^\s{SEPARATORS}{_BARS}]"
+_QUOTED_CELL: Final = rf"(?<!{_WITHIN_CELL})(?P<item>{_QUOTED_ITEM})(?!{_WITHIN_CELL})"
+QUOTED_ITEM_OR_COMMA: Final = rf"{_QUOTED_CELL}|,"
+_MAIL_ADDRESS: Final = rf"(?<!{_WITHIN_CELL})[\w.+-]+@[\w.-]+"
+_ROW_OF_IDS: Final = rf'[\d"\s.+\-{SEPARATORS}{_BARS}]+'
+_COLOUR: Final = rf"#(?!\d+\b)(?:[0-9a-fA-F]{{3}}){{1,2}} *(?:[{SEPARATORS}]|$)"
+"""Not `#123`, which may be the number of a ticket."""
+_REMARK: Final = rf"(?:(?<=\s)|^(?=#+$|#\S*\s))(?!{_COLOUR})#.*"
+"""A `#` after a space, or before several words. A line such as `#general` is an item."""
 _RULER: Final = r"(?=.*[-─═]{4}|.*[+|┼╪]|.*-- +--)(?=.*[-─═]{2})[-+|: \u2500-\u257f]+"
 """The line above or below the header of a table, as in `----+------` or `| --- | --- |`."""
 _FOOTER: Final = r"\(\d+ rows?\)"
@@ -53,9 +59,9 @@ def in_quotes_if_needed(text: str, *, is_text: bool = True) -> str:
     """
     is_whole_list = is_empty_word(text) or is_json(text)
     is_other_type = not is_text and re.fullmatch(NOT_ONLY_TEXT, text)
-    is_row = re.search(f"[{_BARS}]", text) and _rows_in(text)
-    is_in_table = is_row or re.fullmatch(f"{_RULER}|{_FOOTER}", text.strip())
-    if re.search(_NEEDS_QUOTES, text) or is_whole_list or is_other_type or is_in_table:
+    is_row = re.search(f"[{_BARS}]", text) and _has_only_ids(text)
+    is_no_item = is_row or re.fullmatch(f"{_RULER}|{_FOOTER}", text.strip()) or remark_in(text)
+    if re.search(_NEEDS_QUOTES, text) or is_whole_list or is_other_type or is_no_item:
         return in_quotes(text)
     return text
 
@@ -87,21 +93,44 @@ def has_ruler_or_footer(text: str) -> bool:
     return has_ruler or bool(re.fullmatch(_FOOTER, last_line))
 
 
-def has_several_columns(text: str) -> bool:
-    """Whether a program could have saved this as a table.
+def numbered_lines(text: str) -> Iterator[tuple[int, str]]:
+    """Each line that is not blank, with its number, and without the space around it."""
+    lines = text.replace("\r\n", "\n").replace("\r", "\n").split("\n")
+    for number, line in enumerate(lines, 1):
+        if stripped := line.strip().strip(INVISIBLE).strip():
+            yield number, stripped
+
+
+def remark_in(line: str) -> str:
+    """What looks like a remark outside quotes, as in `mill.example #pilot`; "" if there is none."""
+    if "#" not in line:
+        return ""
+    matches = re.finditer(f"{_QUOTED_CELL}|{_REMARK}", line)
+    return next((match[0] for match in matches if not match["item"]), "")
+
+
+def line_with_columns(text: str, *, is_free_text: bool) -> int | None:
+    """The first line with several columns, if a program could have saved the text as a table.
 
     `1,2` above `3,4` could also be a wrapped list. It counts as a table, because that mistake costs
     only a message, whereas the opposite one gives a flag to the wrong customers.
     """
-    if not re.search(f"[{SEPARATORS}{_BARS}]", text):
-        return False
-    require_room_for_items(count_matches(r"\S.*", text))
-    rows = _rows_in(text)
-    if all(re.fullmatch(WITH_THOUSANDS, row) for row in rows):  # `1,000` has its own message
-        return False
-    if len(rows) == 1 or _is_wrapped(rows):
-        return False
-    return any(_has_columns(rows, separator) for separator in SEPARATORS + _BARS)
+    for separator in SEPARATORS + _BARS:
+        if separator not in text:
+            continue
+        rows = {number: re.sub(_QUOTED_CELL, '"', line) for number, line in numbered_lines(text)}
+        # A single quoted cell may be a title, or an empty row.
+        rows = {number: row for number, row in rows.items() if row != '"'}
+        if is_free_text or separator in _BARS:  # `Doe, John` and `auth0|17` are names
+            rows = {number: row for number, row in rows.items() if _has_only_ids(row)}
+        if _has_columns(list(rows.values()), separator):
+            return next(number for number, row in rows.items() if separator in row)
+    return None
+
+
+def _has_only_ids(row: str) -> bool:
+    """Whether each cell is a number, a mail address, or one quote in place of a quoted cell."""
+    return bool(re.fullmatch(_ROW_OF_IDS, re.sub(_MAIL_ADDRESS, "0", row)))
 
 
 def _is_wrapped(rows: Sequence[str]) -> bool:
@@ -116,24 +145,15 @@ def _is_wrapped(rows: Sequence[str]) -> bool:
     return (ends_with_item or starts_with_item) and not is_even
 
 
-def _rows_in(text: str) -> list[str]:
-    """The lines that match _ROW. That leaves out a table's header, rulers and footer.
-
-    A line with only one quoted cell is left out too: it may be a title, or an empty row.
-    """
-    rows = []
-    for line in re.findall(r"\S[^\r\n]*", text.lstrip(INVISIBLE)):
-        row = re.sub(_QUOTED_ITEM, '"', line.rstrip())
-        if row != '"' and re.fullmatch(_ROW, row):
-            rows.append(row)
-    return rows
-
-
 def _has_columns(rows: Sequence[str], separator: str) -> bool:
     """Whether two rows have the same number of cells, and more than one column is in use.
 
     The other rows may be shorter or longer. Among single ids, one row like `1002,5` is enough.
     """
+    if all(re.fullmatch(WITH_THOUSANDS, row) for row in rows):  # `1,000` has its own message
+        return False
+    if len(rows) == 1 or _is_wrapped(rows):
+        return False
     rows_by_width = defaultdict(list)
     for row in rows:
         rows_by_width[row.count(separator) + 1].append(row)

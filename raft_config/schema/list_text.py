@@ -3,14 +3,14 @@
 Each item stands on its own line, in the same form as a single value. A comma or semicolon also
 separates items, unless it could be part of an item. In that case the line is rejected, and the user
 can resolve the ambiguity with quotes, as in a CSV file. A table is rejected too: its other columns
-would become items.
+would become items. So is a remark after a `#`, which would become an item or a part of one.
 """
 
 from __future__ import annotations
 
 import datetime as dt
 import re
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from itertools import pairwise
@@ -25,7 +25,6 @@ from .kinds import BUILTIN
 from .labels import member_labels
 from .list_syntax import (
     CELL,
-    INVISIBLE,
     NOT_ONLY_TEXT,
     QUOTED_ITEM_OR_COMMA,
     QUOTES,
@@ -33,9 +32,11 @@ from .list_syntax import (
     WITH_THOUSANDS,
     count_matches,
     has_ruler_or_footer,
-    has_several_columns,
     in_quotes,
     in_quotes_if_needed,
+    line_with_columns,
+    numbered_lines,
+    remark_in,
 )
 from .shortening import shorten
 from .size import require_room, require_room_for_items
@@ -111,41 +112,58 @@ class ListText:
 
     def parse(self, text: str, zone: dt.tzinfo | None = None) -> list[Any]:
         """Parse the items. Raises a ValidationError that includes the line number."""
-        if problem := self.table_problem(text):
-            advice = _("If it is not a table, put each item on its own line, or write JSON.")
-            raise at_line(1, ValidationError([problem, advice]))
+        require_room_for_items(count_matches(r"\S.*", text))
+        self._require_no_remark(text)
+        self._require_no_table(text)
         return self.parse_lines(text, zone)
 
-    def table_problem(self, text: str) -> str:
-        """Why the text is a table, not a list; "" if it is not, or if the list cannot hold ids."""
-        if self.items.kind not in ("int", *_FREE_TEXT) or self.items.enum:
-            return ""
-        if has_several_columns(text):
-            return _("This has several columns. Paste only one.")
+    def _require_no_remark(self, text: str) -> None:
+        # A colour has a `#`, and a label may have one. With a remark, neither would be valid.
+        if "#" not in text or self.items.enum or self.items.kind in (CHOICE, "colour"):
+            return
+        problem = _("“%s” looks like a remark. Remove it, or put the item in quotes to keep it.")
+        for number, line in numbered_lines(text):
+            if remark := remark_in(line):
+                error = ValidationError(problem % shorten(remark, _MAX_REPEATED_CHARACTERS))
+                raise at_line(number, error)
+
+    def _require_no_table(self, text: str) -> None:
+        advice = _("If it is not a table, put each item on its own line, or write JSON.")
+        rows = self._without_inner_commas(text)
+        if number := line_with_columns(rows, is_free_text=bool(self.ambiguous_separators)):
+            problem = _("This has several columns. Paste only one.")
+            raise at_line(number, ValidationError([problem, advice]))
         if has_ruler_or_footer(text):
-            return _("This is a table. Paste only one column, without the header and the footer.")
-        return ""
+            problem = _(
+                "This is a table. Paste only one column, without the header and the footer."
+            )
+            raise at_line(1, ValidationError([problem, advice]))
+
+    def _without_inner_commas(self, text: str) -> str:
+        """A comma within one value, such as `2,50` or a URL, does not begin a column."""
+        if self.items.kind == "url":
+            return re.sub(r'[,;](?=[^\s"])', "", text)
+        if self.items.kind not in _PARSERS_WITH_COMMAS:
+            return text
+        cell = r"[^;\t\r\n]+"
+        return re.sub(cell, lambda found: "0" if self._is_one_value(found[0]) else found[0], text)
 
     def parse_lines(self, text: str, zone: dt.tzinfo | None = None) -> list[Any]:
-        """Like `parse`, for a text that is known not to be a table."""
+        """Like `parse`, for a text that is known to have only items."""
         if is_empty_word(text):
             return []
         clean = self.items.cleaner(zone)
         items: list[Any] = []
-        line_count = count_matches(r"\S.*", text)
-        require_room_for_items(line_count)
-        lines = text.replace("\r\n", "\n").replace("\r", "\n").split("\n")
-        filled_lines = list(filter(None, lines))
-        if self._are_written_plainly(filled_lines):
-            require_room(max(filled_lines, key=len, default=""))
-            return list(map(PLAIN_TYPES[self.items.kind], filled_lines))
-        is_column = line_count > 1 and not re.search(_SEPARATING_COMMA, text)
-        for number, line in enumerate(lines, 1):
+        lines = dict(numbered_lines(text))
+        if self._are_written_plainly(lines.values()):
+            require_room(max(lines.values(), key=len, default=""))
+            return list(map(PLAIN_TYPES[self.items.kind], lines.values()))
+        is_column = len(lines) > 1 and not re.search(_SEPARATING_COMMA, text)
+        for number, line in lines.items():
+            if len(lines) > 1 and self._is_empty_cell(line):
+                continue
             try:
-                stripped = line.strip().strip(INVISIBLE).strip()
-                if line_count > 1 and self._is_empty_cell(stripped):
-                    continue
-                cells = self._cells(stripped, len(items), is_column=is_column)
+                cells = self._cells(line, len(items), is_column=is_column)
                 items += [self._parse_cell(cell, clean) for cell in cells]
             except ValidationError as error:
                 raise at_line(number, error) from error
@@ -157,7 +175,7 @@ class ListText:
             return False
         return not BUILTIN[str(self.items.kind)].may_be_blank
 
-    def _are_written_plainly(self, texts: Sequence[str]) -> bool:
+    def _are_written_plainly(self, texts: Iterable[str]) -> bool:
         """Whether each text is one id or one simple name. A long column usually has no others."""
         if self.items.enum or self.items.kind not in _PLAIN_ITEMS:
             return False
@@ -186,7 +204,7 @@ class ListText:
         """
         require_room(line)
         if not re.search(_HAS_MARKS, line):
-            return self._unquoted(line, line) if line else []
+            return self._unquoted(line, line)
         item_end = rf"[^{SEPARATORS}\s]\s?[{SEPARATORS}]"
         require_room_for_items(count + count_matches(item_end, line))
         cells = list(re.finditer(CELL, line))

@@ -17,7 +17,15 @@ PASTED = {
     'Gießen, Bahnhof\r\nBern\r\n"Roma"; Pizza\r\n': '"Gießen, Bahnhof"\nBern\n"""Roma""; Pizza"\n',
     '"a, b"\nc, d': '"a, b"\n"c, d"\n',
 }
-PASTED_AS_IT_IS = ("a, b", "a\nb", "»a, b«\nc", "a, b,\nc", "a, b\tc\nd\te", '[\n"a", "b"]')
+PASTED_AS_IT_IS = (
+    "a, b",
+    "a\nb",
+    "»a, b«\nc",
+    "a, b,\nc",
+    "a, b\tc\nd\te",
+    '[\n"a", "b"]',
+    "# a, b\nc",
+)
 
 
 @pytest.fixture(autouse=True)
