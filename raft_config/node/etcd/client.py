@@ -215,6 +215,11 @@ class EtcdClient:
             return self._call_once(endpoint, path, content)
         except _TokenExpiredError:
             self._token = ""
+        except PeerUnavailableError:
+            # A token names an index of etcd's own log, which a restore starts again. Etcd then does
+            # not refuse the token, but waits for that index, so log in again for the next request.
+            self._token = ""
+            raise
         try:
             return self._call_once(endpoint, path, content)
         except _TokenExpiredError as error:

@@ -20,6 +20,7 @@ from benchmarks.nodes import free_ports
 
 HOST = "127.0.0.1"
 START_SECONDS = 30.0
+ROOT = {"name": "root", "password": "the root's"}
 
 needs_etcd = pytest.mark.skipif(
     os.environ.get("RAFT_CONFIG_TEST_ETCD") != "1", reason="needs etcd-server: see .ci/setup"
@@ -43,6 +44,7 @@ class Etcd:
         scheme = "https" if "cert_file" in options else "http"
         self.url = f"{scheme}://{HOST}:{self.port}"
         self.process = None
+        self.has_login = False
         self.start()
 
     def start(self):
@@ -68,6 +70,13 @@ class Etcd:
             )
         self._wait_until_it_answers()
 
+    def require_login(self):
+        self.request("auth/user/add", ROOT)
+        self.request("auth/role/add", {"name": "root"})
+        self.request("auth/user/grant", {"user": "root", "role": "root"})
+        self.request("auth/enable", {})
+        self.has_login = True
+
     def kill(self):
         self.process.kill()
         self.process.wait()
@@ -75,6 +84,8 @@ class Etcd:
     def ctl(self, *words):
         """Run etcdctl. Debian: apt-get install etcd-client."""
         command = ["etcdctl", f"--endpoints={self.url}", *words]
+        if self.has_login:
+            command.append("--user={name}:{password}".format(**ROOT))
         ended = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)  # noqa: S603
         assert ended.returncode == 0, ended.stderr
 
@@ -94,6 +105,8 @@ class Etcd:
     def request(self, path, content):
         """Past the client that is tested."""
         request = urllib.request.Request(f"{self.url}/v3/{path}", json.dumps(content).encode())  # noqa: S310
+        if self.has_login and not path.startswith("auth/"):
+            request.add_header("Authorization", self.request("auth/authenticate", ROOT)["token"])
         with urllib.request.urlopen(request, timeout=START_SECONDS) as answer:  # noqa: S310 - our own
             return json.load(answer)
 

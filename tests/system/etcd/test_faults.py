@@ -422,12 +422,25 @@ def test_refusal_of_the_next_endpoint_does_not_promise_that_nothing_was_stored(s
         client.close()
 
 
+def test_client_logs_in_again_after_etcd_was_restored(own_etcd, tmp_path):
+    for _ in range(50):  # a restored etcd takes long to reach the index in the token
+        own_etcd.request("kv/put", {"key": "eA==", "value": "eA=="})
+    own_etcd.require_login()
+    known = EtcdOptions(endpoints=(own_etcd.url,), user="root", password="the root's")
+    client = EtcdClient(known, timeout_seconds=2.0)
+    client.request("kv/range", {"key": "eA=="})
+    own_etcd.ctl("snapshot", "save", str(tmp_path / "backup"))
+    own_etcd.restore(tmp_path / "backup")
+
+    with suppress(PeerUnavailableError):
+        client.request("kv/range", {"key": "eA=="})
+
+    assert client.request("kv/range", {"key": "eA=="})["kvs"]
+    client.close()
+
+
 def test_login_is_asked_for_and_asked_for_again_when_etcd_has_forgotten_it(own_etcd):
-    root = {"name": "root", "password": "the root's"}
-    own_etcd.request("auth/user/add", root)
-    own_etcd.request("auth/role/add", {"name": "root"})
-    own_etcd.request("auth/user/grant", {"user": "root", "role": "root"})
-    own_etcd.request("auth/enable", {})
+    own_etcd.require_login()
     known = EtcdOptions(endpoints=(own_etcd.url,), user="root", password="the root's")
     client = EtcdClient(known, timeout_seconds=5.0)
     assert client.request("kv/range", {"key": "eA=="})["header"]

@@ -36,6 +36,12 @@ def test_further_histories_keep_the_rules(first):
 
 
 @pytest.mark.long
+def test_histories_keep_the_rules_with_a_login():
+    report = search(0, 22, "--login")
+    assert "22 histories have kept the rules" in report, report
+
+
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("bug", "seed", "finding"),
     [

@@ -30,6 +30,7 @@ def main():
     parser.add_argument("--first", type=int, default=0, help="the first seed")
     parser.add_argument("--seeds", type=int, default=100, help="how many histories to run")
     parser.add_argument("--plant", help="the name of a function in planted.py")
+    parser.add_argument("--login", action="store_true", help="etcd asks for a login")
     options = parser.parse_args()
     clock.install()
     with tempfile.TemporaryDirectory() as name:
@@ -39,7 +40,7 @@ def main():
         if options.plant:
             getattr(planted, options.plant)()
         seeds = range(options.first, options.first + options.seeds)
-        has_passed, report = search.run(Path(name), seeds)
+        has_passed, report = search.run(Path(name), seeds, with_login=options.login)
     print(report)  # noqa: T201 - the result
     return 0 if has_passed else 1
 

@@ -53,5 +53,9 @@ class Files(Keys):
         self.etcd.restore(backup)
 
     def wipe(self):
+        had_login = self.etcd.has_login
         self.etcd.lose_data()
+        self.etcd.has_login = False
         self.etcd.start()
+        if had_login:
+            self.etcd.require_login()

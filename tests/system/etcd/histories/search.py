@@ -5,7 +5,7 @@ import shutil
 from collections import Counter
 
 from raft_config.schema import Setting
-from tests.system.etcd.server import Etcd
+from tests.system.etcd.server import ROOT, Etcd
 
 from . import clock, nodes, rules
 from .backups import Files, Keys
@@ -35,8 +35,9 @@ class History:
         self.random = random.Random(seed)
         prefix = f"/history{seed}"
         self.etcd = (Keys if seed % WITH_FILES_EVERY else Files)(etcd, prefix)
+        login = {"USER": ROOT["name"], "PASSWORD": ROOT["password"]} if etcd.has_login else {}
         options = {
-            "ETCD": {"ENDPOINTS": [etcd.url], "PREFIX": prefix},
+            "ETCD": {"ENDPOINTS": [etcd.url], "PREFIX": prefix, **login},
             "SETTINGS": {name: Setting(0) for name in NAMES},
             "SNAPSHOT_ENTRIES": self.random.choice([2, 4, 1000]),
             "TRAILING_ENTRIES": self.random.choice([0, 1]),
@@ -252,7 +253,7 @@ class History:
         self.take(self.check)
 
 
-def run(folder, seeds):
+def run(folder, seeds, *, with_login):
     """Return whether all histories have kept the rules, and a report."""
     nodes.prepare_forks()
     empty_database = folder / "empty.sqlite3"
@@ -260,8 +261,10 @@ def run(folder, seeds):
     migration.call(nodes.migrate)
     migration.kill()
     counts = Counter()
-    etcd = Etcd(folder)
+    etcd = Etcd(folder, bcrypt_cost="4")
     try:
+        if with_login:
+            etcd.require_login()
         for seed in seeds:
             own_folder = folder / str(seed)
             own_folder.mkdir()
