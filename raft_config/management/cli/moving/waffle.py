@@ -182,6 +182,9 @@ def _read_rows() -> dict[str, list[models.Model]]:
 def _models() -> tuple[Any, ...]:
     import waffle  # noqa: PLC0415 - an app that few projects have
 
+    if not hasattr(waffle, "get_waffle_switch_model"):  # an old waffle can replace only Flag
+        others = [apps.get_model("waffle", name) for name in ("Switch", "Sample")]
+        return (waffle.get_waffle_flag_model(), *others)
     return (
         waffle.get_waffle_flag_model(),
         waffle.get_waffle_switch_model(),
