@@ -219,6 +219,7 @@ def test_removed_node_reports_its_removal_with_the_way_back(node):
     """It may not have stored its removal, and counted itself among those that are up or down."""
     found = composed(leader="b", b=said("b", role="leader", members=("b", "c"), up=("b", "c")))
     assert (found.health, found.summary.code, found.findings) == (Health.NO_QUORUM, "removed", ())
+    assert found.nodes == ()  # or the page would list it as a voter, and offer to drain it
     assert "on node a: `manage.py raft_recover --join http://b.test`" in found.summary.remedy
 
 
