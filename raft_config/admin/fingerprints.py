@@ -15,6 +15,7 @@ from django.http import HttpRequest
 from django.utils.crypto import salted_hmac
 
 from ..history.forecast import Timeline
+from ..history.records import recent
 from ..live.setting_state import SettingState, state_in
 from ..writing.forecasting.consequences import Consequence, ConsequenceKind
 from ..writing.forecasting.differences import Difference
@@ -42,9 +43,14 @@ def fingerprint_of_effects(
     differences: Iterable[Difference], consequences: Iterable[Consequence], *more: object
 ) -> str:
     """The fingerprint of a page that shows these effects, and `more`."""
-    values = []
+    values: list[object] = []
     for name, old, new in differences:
-        values.append((name, _value_in(state_in(name, old)), _value_in(state_in(name, new))))
+        before = state_in(name, old)
+        after = state_in(name, new)
+        values.append((name, _value_in(before), _value_in(after)))
+        if before.is_off and not after.is_off:
+            # All switch-offs look alike, but a page may only end the one that it was opened for.
+            values += [(name, change.index) for change in recent(name, 1)]
     notes = []
     for consequence in consequences:
         if consequence.kind not in _ABOUT_THIS_NODE:

@@ -156,6 +156,20 @@ def test_setting_that_is_not_switched_off_has_nothing_to_resume(editor):
     assert "Nothing is left to change" in editor.text(RESUME + "LIMIT")
 
 
+def test_old_page_of_resume_does_not_end_a_later_switch_off(editor):
+    config.switch_off("OPEN")
+    form = editor.form(RESUME + "OPEN")
+    config.resume("OPEN")
+    config.switch_off("OPEN")
+
+    again = editor.post(RESUME + "OPEN", form, status=409)
+    assert config.is_switched_off("OPEN")
+
+    config.LIMIT = 30  # a change of another setting needs no new look
+    editor.post(RESUME + "OPEN", read_form(again.text))
+    assert not config.is_switched_off("OPEN")
+
+
 def test_resume_that_is_sent_again_does_not_undo_a_later_switch_off(editor):
     config.LIMIT = Conditional(10, {"staff": 50})
     config.switch_off("LIMIT")
