@@ -12,7 +12,8 @@ from django.utils.translation import gettext_lazy as _
 from rest_framework import serializers as s
 
 from ..models import MAX_COMMENT_CHARACTERS, MAX_NAME_CHARACTERS
-from ..rollouts.changes import ACTIONS
+from ..rollouts.changes import ACTIONS, MAX_STEPS
+from ..schema.conditions.checks import MAX_PARTS_IN_ALL
 from .fields import MAX_INDEX, Flag, Index, Instant, Number, StrictSerializer, Text
 
 MAX_PAGE: Final = 500
@@ -158,7 +159,7 @@ class UpdateSerializer(RequestScheduleSerializer):
         child=s.JSONField(allow_null=True), required=False, help_text="The new values, by name."
     )
     when = s.DictField(
-        child=CaseSerializer(many=True),
+        child=CaseSerializer(many=True, max_length=MAX_PARTS_IN_ALL),
         required=False,
         help_text="Values for some visitors, by name. They replace the existing conditions.",
     )
@@ -175,7 +176,7 @@ class EditScheduleSerializer(RequestNoteSerializer):
         child=s.JSONField(allow_null=True), required=False, help_text="The new values, by name."
     )
     when = s.DictField(
-        child=CaseSerializer(many=True),
+        child=CaseSerializer(many=True, max_length=MAX_PARTS_IN_ALL),
         required=False,
         help_text="Values for some visitors, by name. They replace the existing conditions.",
     )
@@ -185,7 +186,12 @@ class EditScheduleSerializer(RequestNoteSerializer):
 
 class SetOneSerializer(RequestScheduleSerializer):
     value = s.JSONField(allow_null=True, help_text="The new value.")
-    when = CaseSerializer(many=True, required=False, help_text="Replaces the existing conditions.")
+    when = CaseSerializer(
+        many=True,
+        max_length=MAX_PARTS_IN_ALL,
+        required=False,
+        help_text="Replaces the existing conditions.",
+    )
     expected = Index(required=False, help_text=EXPECTED)
 
 
@@ -215,7 +221,9 @@ class StepSerializer(StrictSerializer):
 
 class StartRolloutSerializer(RequestNoteSerializer):
     value = s.JSONField(allow_null=True, help_text="The new value.")
-    steps = StepSerializer(many=True, help_text="Who gets it next, and for how long.")
+    steps = StepSerializer(
+        many=True, max_length=MAX_STEPS, help_text="Who gets it next, and for how long."
+    )
     guard = Flag(
         required=False,
         help_text="False: do not count requests, and never take the value back automatically.",

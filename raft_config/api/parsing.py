@@ -14,13 +14,16 @@ from rest_framework.request import Request
 
 from ..compat import django_request
 from ..conf.translation import localized_message
-from ..exchange import file_formats
 from ..schema import SchemaError
 from ..schema.strict_json import parse_json
 from .problems import Problem
 
 MAX_BODY_BYTES: Final = 2 * 1024 * 1024
 """Larger than the maximum size of a log entry."""
+MAX_FILE_BYTES: Final = 64 * 1024 * 1024
+"""Room for the most uploads that one change can contain, in Base64."""
+MAX_ITEMS: Final = 2_000_000
+"""Each parsed item may take hundreds of bytes of a web process's memory, however short it is."""
 
 
 class StrictJSONParser(BaseParser):
@@ -34,6 +37,8 @@ class StrictJSONParser(BaseParser):
         body = _read(stream, self.max_bytes + 1)  # Content-Length may be wrong
         if len(body) > self.max_bytes:
             raise Problem(413, "too_large", _("A body may have %d bytes at most.") % self.max_bytes)
+        if sum(map(body.count, b",[{")) > MAX_ITEMS:
+            raise Problem(413, "too_large", _("A body may have %d items at most.") % MAX_ITEMS)
         try:
             return parse_json(body.decode())
         except SchemaError as error:
@@ -44,9 +49,7 @@ class StrictJSONParser(BaseParser):
 
 
 class FileParser(StrictJSONParser):
-    """Has the same size limit as the command line."""
-
-    max_bytes = file_formats.MAX_IMPORT_BYTES
+    max_bytes = MAX_FILE_BYTES
 
 
 def parse_body(request: Request) -> Any:

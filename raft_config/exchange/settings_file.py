@@ -195,13 +195,7 @@ def collect_values(values: Iterable[tuple[str, GivenValue]]) -> SettingsFile:
     return SettingsFile(entries)
 
 
-def syntax_error(form: str, line: int, column: int, problem: str | None) -> InvalidImportError:
-    text = _("the file is not valid %(form)s: line %(line)d, column %(column)d: %(problem)s")
-    facts = {"form": form, "line": line, "column": column, "problem": problem}
-    return InvalidImportError(text % facts)
-
-
-def require_strict_json(content: object) -> None:
+def _require_strict_json(content: object) -> None:
     """Raise InvalidImportError for a value such as NaN, with the name of its setting."""
     try:
         require_json(content)
@@ -230,7 +224,7 @@ def settings_in(content: object) -> SettingsFile:
 
     Raises InvalidImportError.
     """
-    require_strict_json(content)
+    _require_strict_json(content)
     if isinstance(content, list) and content and all(map(_is_dumped_row, content)):
         return _read_dump(content)
     if not isinstance(content, dict) or not content:

@@ -21,7 +21,7 @@ from ..conf.translation import localized_message
 from ..exceptions import InvalidImportError
 from ..schema.size import most_items, require_room_for_items
 from ..schema.strict_json import MAX_JSON_DEPTH, too_deep
-from .settings_file import GivenValue, SettingsFile, collect_values, settings_in, syntax_error
+from .settings_file import GivenValue, SettingsFile, collect_values, settings_in
 
 _WORDS: Final = {"true": True, "false": False, "null": None, "~": None, "": None}
 _NUMBER: Final = re.compile(
@@ -59,7 +59,9 @@ def read_yaml(text: str) -> SettingsFile:
             return settings_in(_convert_scalars(root))
     except yaml.MarkedYAMLError as error:
         mark: Any = error.problem_mark
-        raise syntax_error("YAML", mark.line + 1, mark.column + 1, error.problem) from error
+        problem = _("the file is not valid YAML: line %(line)d, column %(column)d: %(problem)s")
+        facts = {"line": mark.line + 1, "column": mark.column + 1, "problem": error.problem}
+        raise InvalidImportError(problem % facts) from error
     except (ValidationError, ValueError, OverflowError) as error:  # the last two: "\UFFFFFFFF"
         raise InvalidImportError(localized_message(error)) from error
     return collect_values((name, _read_value(raw, lines[name])) for name, raw in root.items())

@@ -10,6 +10,7 @@ The types of settings themselves are in `kinds`: add a new one there.
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from collections.abc import Set as AbstractSet
@@ -29,6 +30,7 @@ from django.utils.functional import Promise
 from django.utils.translation import gettext_lazy as _
 
 from .. import schema  # submodules are loaded on first use
+from ..conf.translation import localized_message
 from ..exceptions import SchemaError
 from .strict_json import parse_json, plain_value
 from .text import (
@@ -322,7 +324,10 @@ class JSONField(forms.JSONField):
         try:
             parsed = parse_json(value) if value.strip() else None
         except SchemaError as error:
-            raise ValidationError(self.error_messages["invalid"], "invalid") from error
+            problem = _("The value %(problem)s.") % {"problem": localized_message(error)}
+            if isinstance(error.__cause__, json.JSONDecodeError):
+                problem = f"{self.error_messages['invalid']} {problem}"
+            raise ValidationError(problem, "invalid") from error
         schema.size.require_room(parsed)
         return parsed
 

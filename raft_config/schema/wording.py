@@ -7,11 +7,11 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from functools import lru_cache
 from unicodedata import bidirectional
 
-from django.utils.translation import override
+from django.utils.translation import ngettext, override
 
 from ..conf import RaftConfig, get_config
 from .declarations import declared, present_names
@@ -49,6 +49,14 @@ def labels_of(
     if len(labels) < len(names):
         labels.append("…")
     return ", ".join(labels)
+
+
+def first_few(names: Sequence[str], limit: int = 50) -> list[str]:
+    """The first names, and a phrase such as "and 900 more" in place of the others."""
+    shown = list(names[:limit])
+    if more := len(names) - len(shown):
+        shown.append(ngettext("and %(more)s more", "and %(more)s more", more) % {"more": more})
+    return shown
 
 
 def isolated(text: str) -> str:

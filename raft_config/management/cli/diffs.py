@@ -22,6 +22,7 @@ from ...schema.kinds import ITEM_KINDS
 from ...schema.stored_format import parse_typed
 from ...schema.strict_json import plain_value
 from ...schema.text import write
+from ...schema.wording import first_few
 from ...writing.forecasting.differences import Difference
 from ...writing.planning.plan import ChangePlan
 from .terminal import one_line
@@ -117,6 +118,6 @@ def pair_data(old_key: str, new_key: str, difference: Difference) -> dict[str, A
 def skipped_lines(plan: ChangePlan) -> list[str]:
     from_environment = _("%s: set by an environment variable of this node, skipped")
     return [
-        *(_("%s: not declared here, skipped") % one_line(name) for name in plan.unknown),
+        *(_("%s: not declared here, skipped") % one_line(name) for name in first_few(plan.unknown)),
         *(from_environment % name for name in plan.from_environment),
     ]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import sys
 
 import pytest
 from django.core.files.uploadedfile import SimpleUploadedFile
@@ -66,6 +67,18 @@ def test_file_that_cannot_be_read_says_why(editor, content, expected):
     page = text_of(upload(editor, content))
     assert expected in page
     assert "Nothing was stored." in page
+
+
+def test_missing_package_is_not_blamed_on_the_file(editor, monkeypatch):
+    monkeypatch.setitem(sys.modules, "dotenv.parser", None)
+    problem = upload(editor, b"LIMIT=20", ".env").context["problem"]
+    assert "python-dotenv" in problem.detail
+    assert problem.advice.startswith("Ask a developer to install it")
+
+
+def test_only_the_first_unknown_names_are_listed(editor):
+    page = upload(editor, {f"OLD_{number}": 1 for number in range(80)})
+    assert [name for name, _reason in page.context["left_out"][50:]] == ["and 30 more"]
 
 
 def test_no_file_and_a_large_one_are_refused_with_advice(editor, monkeypatch):

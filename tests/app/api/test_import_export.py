@@ -175,3 +175,20 @@ def test_dry_run_shows_conditions(api):
     }
     (row,) = api.post("import/?dry_run=true", file).data["changes"]
     assert row["new"] == {"value": 1, "when": [{"if": "staff", "value": 2}]}
+
+
+def test_file_with_too_many_items_is_refused_before_it_is_parsed(api, monkeypatch):
+    monkeypatch.setattr(parsing, "MAX_ITEMS", 100)
+    monkeypatch.setattr(parsing, "parse_json", None)
+    problem(api("POST", "import/", {"LIMITS": [[]] * 60}), 413, "too_large")
+
+
+def test_syntax_error_in_a_file_has_its_line(api):
+    assert (
+        "line 2, column 1" in api("POST", "import/", b'{"MAX_ITEMS": 3\n"TAX": 1}').data["detail"]
+    )
+
+
+def test_too_many_rules_are_counted_and_not_checked_one_by_one(api):
+    response = api("PUT", "MAX_ITEMS/", {"value": 1, "when": [{}] * 1001})
+    assert "no more than 1000" in str(response.data["errors"])
