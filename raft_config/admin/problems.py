@@ -112,11 +112,12 @@ def message_of(error: RaftConfigError) -> str:
     return localized_message(error, **labels)
 
 
-def problem_of(error: RaftConfigError) -> PageProblem:
-    """The message for an error of `propose`. The page keeps what was typed."""
+def problem_of(error: RaftConfigError, *, has_input: bool) -> PageProblem:
+    """The message for an error of `propose`. `has_input`: the page shows what was typed."""
     if isinstance(error, OutcomeUnknownError):
         return OUTCOME_UNKNOWN
-    problem = not_stored(message_of(error), _("What you typed is still below."))
+    advice = _("What you typed is still below.") if has_input else ""
+    problem = not_stored(message_of(error), advice)
     if isinstance(error, ConflictError):
         return replace(problem, status=HTTPStatus.CONFLICT)
     if isinstance(error, CommandError):

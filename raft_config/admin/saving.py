@@ -72,6 +72,8 @@ class SavingView:
     origin: str = Origin.ADMIN
     asks_for_reason = True
     """False if the page never requires a comment, even for a setting with `review`."""
+    has_input = False
+    """True if the page has inputs for values, and not only a button."""
     may_wait = True
     """False if this page's changes never become requests for approval."""
     fixed_request_id = ""
@@ -132,7 +134,7 @@ class SavingView:
     def handle_error(self, error: RaftConfigError | ValidationError) -> HttpResponseBase:
         """Return the page to show after `propose` has raised `error`."""
         if not isinstance(error, ValidationError):
-            return self.show(problem_of(error))
+            return self.show(problem_of(error, has_input=self.has_input))
         advice = _("These values are not valid today. Change the settings by hand.")
         return self.show(not_stored(self.errors_in_words(error), advice))
 

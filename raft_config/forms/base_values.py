@@ -61,17 +61,17 @@ class BaseValue:
         if present.index == earlier.index and not earlier.was_rewritten_to(present):
             return ""
         if self.setting.is_secret:
-            return _("Somebody else has changed this in the meantime.")
+            return _("This was changed in the meantime.")
         if present.text == earlier.text:
             return ""
         theirs = decode_shown(self.setting, present.text)
         if edits := edits_of_list(decode_shown(self.setting, earlier.text), theirs):
             message = _(
-                "Somebody else has changed this list. %s Make the same edit here, or saving again "
-                "undoes it."
+                "This list was changed in the meantime. %s Make the same edit here, or saving "
+                "again undoes it."
             )
             return message % edits
-        message = _("Somebody else has changed this to “%s”. Save again to replace that value.")
+        message = _("This was changed to “%s” in the meantime. Save again to replace that value.")
         return message % shorten(display(self.setting, theirs), MAX_IN_CONFLICT)
 
     def obstacle(self) -> str:

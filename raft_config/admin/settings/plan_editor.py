@@ -153,7 +153,7 @@ class ScheduledChangeEditor(Editor):
         if self.has_started:
             sentences = [_("This change has started or was edited since you opened it.")]
         else:
-            sentences = [_("Somebody else has edited this scheduled change in the meantime.")]
+            sentences = [_("This scheduled change was edited in the meantime.")]
         start = self.row.apply_at if self.row and not self.has_started else None
         for name in list(self.target.settings)[:MAX_NAMED]:
             sentence = timeline_in_words(history.timeline(name), WORDING, start)

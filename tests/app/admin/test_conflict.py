@@ -20,7 +20,7 @@ def test_conflict_shows_base_theirs_and_yours(editor, elsewhere):
     elsewhere(LIMIT=77)
     page = editor.post(ORDERS, changed(data, LIMIT="30"), status=409)
     text = text_of(page)
-    assert "Somebody else has changed LIMIT in the meantime. Choose which value to keep." in text
+    assert "LIMIT was changed in the meantime. Choose which value to keep." in text
     assert "Before 20 Theirs 77 bob" in text
     assert "Yours 30" in text
     assert config.LIMIT == 77
@@ -100,7 +100,7 @@ def test_choice_can_be_made_in_the_editor_too(editor, elsewhere):
     elsewhere(LIMIT=77)
     page = editor.post(ORDERS, changed(data, LIMIT="30"), status=409)
     page = editor.send_again(page, status=200, _edit="Back")
-    assert "Somebody else changed LIMIT too." in text_of(page)
+    assert "LIMIT was changed in the meantime. Which" in text_of(page)
     assert read_form(page.content.decode())["value-LIMIT"] == "30"
     page = editor.send_again(page, status=200, LIMIT="31", choice__LIMIT="mine", _preview="x")
     assert "LIMIT 77 31" in text_of(page)
@@ -134,6 +134,6 @@ def test_conflict_with_the_release_before_a_rename_offers_the_choice(
     elsewhere(LIMIT=12)
     set_raft_config(renamed)
     page = editor.post(url, changed(data, value__CAP="13"), status=409)
-    assert "Somebody else has changed CAP in the meantime." in text_of(page)
+    assert "CAP was changed in the meantime." in text_of(page)
     editor.send_again(page, choice__CAP="mine")
     assert config.CAP == 13

@@ -19,7 +19,7 @@ def test_choosing_theirs_drops_the_end_that_was_meant_for_your_value(editor):
 
     answer = editor.send_again(conflict, choice__LIMIT="theirs")
 
-    assert conflict.context["problem"].detail == "Somebody else has changed LIMIT in the meantime."
+    assert conflict.context["problem"].detail == "LIMIT was changed in the meantime."
     assert "Nothing was changed." in text_of(answer)
     assert served() == [(None, 20)]
 

@@ -12,6 +12,7 @@ from raft_config.writing.planning.reverts import plan_restore
 
 from ...support.html_forms import read_form
 from .conftest import EDIT, HISTORY, LIST, text_of
+from .test_import_export import upload
 from .test_plans import at, plan
 
 SWITCH_OFF = f"{LIST}switch-off/?name=OPEN"
@@ -109,6 +110,22 @@ def test_node_catches_up_before_it_says_that_nothing_is_left_to_change(editor, o
     on_catching_up(lambda: config.switch_off("OPEN"))
     page = editor.get(RESUME)
     assert [step.name for step in page.context["steps"]] == ["OPEN"]
+
+
+def test_import_on_a_node_that_is_cut_off_does_not_claim_that_nothing_is_left(
+    editor, on_catching_up
+):
+    config.LIMIT = 20
+    on_catching_up(time_out)
+    page = upload(editor, {"LIMIT": 20}, status=503)
+    assert "cannot confirm that its values are current" in text_of(page)
+
+
+def test_page_without_inputs_does_not_point_to_what_was_typed(editor, on_catching_up):
+    url = undo_url(config.set("LIMIT", 20))
+    form = editor.form(url)
+    on_catching_up(time_out)
+    assert "still below" not in text_of(editor.post(url, form, status=503))
 
 
 def test_undo_is_saved_after_an_unrelated_change_has_arrived(editor, on_catching_up):

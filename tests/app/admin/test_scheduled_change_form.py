@@ -91,6 +91,6 @@ def test_conflict_names_the_colleagues_value_even_after_many_earlier_changes(edi
 
     conflict = text_of(editor.send_again(form, 409, LIMIT="35"))
 
-    _start, _words, rest = conflict.partition("Somebody else has edited this scheduled change")
+    _start, _words, rest = conflict.partition("This scheduled change was edited")
     timeline, _heading, _choices = rest.partition("Before")
     assert "777" in timeline

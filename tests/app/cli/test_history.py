@@ -360,7 +360,7 @@ def test_change_that_was_overtaken_meanwhile_is_refused_whole(action, overtaken,
     overtaken()
     ended = run(action, {"revert": second, "restore": first, "import": path}[action])
     assert (ended.code, ended.out) == (5, "")
-    assert "Somebody else has changed MAX_ITEMS" in ended.error
+    assert "MAX_ITEMS was changed" in ended.error
     assert (config.MAX_ITEMS, config.NOTE) == (77, "")
 
 

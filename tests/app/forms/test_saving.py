@@ -16,7 +16,7 @@ from .conftest import form_of, saved, send
 
 pytestmark = pytest.mark.usefixtures("declare")
 Form = form_of("BANNER", "OPEN", "LIMIT", "KEY", "TERMS")
-CHANGED_TO_20 = ["Somebody else has changed this to “20”. Save again to replace that value."]
+CHANGED_TO_20 = ["This was changed to “20” in the meantime. Save again to replace that value."]
 
 
 def tomorrow():
@@ -52,7 +52,7 @@ def test_conflict_does_not_show_a_secret():
     tab = Form()
     config.set("KEY", "theirs")
     form = send(tab, KEY="mine")
-    assert form.errors == {"KEY": ["Somebody else has changed this in the meantime."]}
+    assert form.errors == {"KEY": ["This was changed in the meantime."]}
     assert saved(send(form, KEY="mine")) == ["KEY"]
 
 
@@ -276,7 +276,7 @@ def test_conflict_lists_items_only_between_two_lists(declare, earlier, theirs):
     tab = form_of("DATA")()
     config.set("DATA", theirs)
     (error,) = send(tab, DATA="[2]").errors["DATA"]
-    assert error.startswith("Somebody else has changed this to")
+    assert error.startswith("This was changed to")
 
 
 def test_decimal_places_can_be_corrected(declare):

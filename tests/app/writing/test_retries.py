@@ -486,7 +486,7 @@ def test_end_now_does_not_overwrite_a_change_that_was_made_meanwhile(
     answer = next(attempts_at("end", interface, number, ada))
 
     assert (config.PRICE, history.latest()["PRICE"].index) == (99, number + 1), answer
-    assert "Somebody else has changed" in str(answer) or answer[0] in (404, 409)
+    assert "was changed in the meantime" in str(answer) or answer[0] in (404, 409)
 
 
 @pytest.mark.slow

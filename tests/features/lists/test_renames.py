@@ -403,7 +403,7 @@ def test_form_of_the_project_that_was_opened_before_the_rename_asks_too():
     shown = read_form(f'<form method="post">{BlockedForm()}</form>')
     rename("ann", "anna")
     form = BlockedForm(shown | {"BLOCKED": "ann\nben"})
-    assert "Somebody else has changed this list." in form.errors["BLOCKED"][0]
+    assert "This list was changed" in form.errors["BLOCKED"][0]
 
 
 def test_login_makes_no_further_query():

@@ -78,7 +78,7 @@ def test_old_tab_with_only_radio_buttons_undoes_nothing_and_shows_a_conflict(ope
     person = open_page(form_of(*widgets, meta={"widgets": widgets}))
     config.update({"CUP": "l", "BOX": "l"})
     person.page.check("[name=CUP][value=m]")
-    assert "Somebody else has changed this to “Large”." in save(person)
+    assert "This was changed to “Large” in the meantime." in save(person)
     assert "The settings are saved." in save(person)
     assert (config.CUP, config.BOX) == ("m", "l")
 

@@ -31,7 +31,7 @@ def test_history_names_the_colleague_and_the_index_for_the_next_try(shared: Clus
     seen = index_of(change(shared, "set", "GOODS_SHOWN=5"))
     change(shared, "set", "GOODS_SHOWN=6", "--user=bob", "--comment=New shelf", on="b")
     words = ("set", "GOODS_SHOWN=7", "--expected-index")
-    conflict = "Somebody else has changed GOODS_SHOWN"
+    conflict = "GOODS_SHOWN was changed"
     assert conflict in refused(shared, *words, seen, "--request-id=first", *PATIENT)
     assert "was changed again since" in refused(shared, "revert", seen)
 
