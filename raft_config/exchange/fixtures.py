@@ -41,7 +41,7 @@ from ..storage.router import is_replicated
 logger = logging.getLogger("raft_config")
 
 _VALUES: Final = (StoredValue, FileContent, MachineState)
-"""What these rows mean does not depend on the log. The same holds for a `ReplicatedModel`."""
+"""These rows do not depend on the log. The same holds for a `ReplicatedModel`."""
 
 _REPORTS: Final = (Event, RolloutCounts, Sample)
 """What a node has observed by itself. Nothing relies on these rows."""
@@ -55,7 +55,7 @@ class _Load:
     has_own_rows: bool = False
     """Whether it has stored a row in one of this app's tables."""
     is_accepted: bool = False
-    """Whether it has been found not to run on a member."""
+    """Whether the check has passed that this node is not a member of a cluster."""
 
 
 _loads: Final[WeakKeyDictionary[object, _Load]] = WeakKeyDictionary()
@@ -119,7 +119,7 @@ def _check_at_end_of_load(using: str) -> None:
 
 
 def _require_whole_dump(using: str) -> None:
-    """The node's row says whether the log and the values that it replaces have arrived."""
+    """Refuse the load if the node's row refers to log entries or values that were not loaded."""
     node = Node.objects.using(using).get()
     if node.last_log_index > node.base_index and not LogEntry.objects.using(using).exists():
         raise _not_whole("it has raft_config.Node without raft_config.LogEntry")
@@ -147,7 +147,7 @@ def _check_row_of_fixture(load: _Load, row: Model, using: str) -> None:
         _refuse_on_member(model, using)
         load.is_accepted = True
         transaction.on_commit(partial(_publish_fixture, using), using=using)
-    # Any other row belongs to an entry of the log, and this site's entry of that index is another.
+    # Any other row refers to an entry of the log, and this site has another entry at that index.
     if not (isinstance(row, _VALUES) or is_replicated(model) or _is_stored_already(row, using)):
         raise _not_whole(f"it has {_label(model)} without raft_config.Node before it")
 

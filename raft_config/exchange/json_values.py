@@ -15,7 +15,7 @@ from ..schema.formatting import json_value
 
 
 def is_sent_back(state: SettingState, sent: object) -> bool:
-    """Whether this is the JSON of the setting's value or default, or of a rule or a plan for it."""
+    """Whether this is the JSON of the value, the default, a rule's value or a scheduled value."""
     setting = state.setting
     if setting is None or setting.is_secret:  # the answer would confirm a guess
         return False

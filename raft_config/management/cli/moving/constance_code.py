@@ -10,24 +10,34 @@ from typing import Final
 from django.utils.translation import gettext as _
 
 from ....checks.source.project_files import SourceFile
+from ....exceptions import noop
 
 _CONSTANCE_CONFIG: Final = re.compile(r"(constance\.(\w+\.)?)?config")
-_CONSTANCE_FORM: Final = re.compile(r"(constance\.\w+\.)?ConstanceForm")
-_CONSTANCE_ADMIN: Final = re.compile(
-    r"(constance\.admin\.)?ConstanceAdmin|constance\.admin\.Config"
-)
-_CONSTANCE_SIGNAL: Final = re.compile(r"(constance\.signals\.)?config_updated")
-"""These match dotted paths. A name without its module may come from `import *`."""
+_WITHOUT_COUNTERPART: Final = {
+    r"(constance\.signals\.)?config_updated": noop(
+        "raft_config does not send config_updated. Use raft_config.signals.config_changed, which "
+        "passes name instead of key, and is sent in every process."
+    ),
+    r"(constance\.\w+\.)?ConstanceForm": noop(
+        "this uses constance's form, which raft_config does not call. Move its checks to "
+        'validators or RAFT_CONFIG["CLEAN"]. For a page of your own, use '
+        "raft_config.forms.SettingsForm."
+    ),
+    r"(constance\.admin\.)?ConstanceAdmin|constance\.admin\.Config": noop(
+        "this uses constance's admin. raft_config has its own pages, where your changes "
+        "do not apply."
+    ),
+}
+"""Notes by the pattern of a dotted path. A name without its module may come from `import *`."""
 
 _CONSTANCE_MODELS: Final = re.compile(r"constance\.(backends\.database\.)?models\b")
 
 
 def uses_that_differ(file: SourceFile) -> Iterator[tuple[int, str]]:
     yield from _assignments(file)
-    yield from _receivers(file)
+    yield from _uses_without_counterpart(file)
     yield from _imports_of_models(file)
     yield from _uses_of_dir(file)
-    yield from _uses_of_constance_admin(file)
 
 
 def _assignments(file: SourceFile) -> Iterator[tuple[int, str]]:
@@ -62,14 +72,14 @@ def _lines_with_assignments(file: SourceFile) -> Iterator[int]:
                 yield node.lineno
 
 
-def _receivers(file: SourceFile) -> Iterator[tuple[int, str]]:
-    text = _(
-        "raft_config does not send config_updated. Use raft_config.signals.config_changed, which "
-        "passes name instead of key, and is sent in every process."
-    )
+def _uses_without_counterpart(file: SourceFile) -> Iterator[tuple[int, str]]:
     for node in file.nodes:
-        if isinstance(node, ast.expr) and _CONSTANCE_SIGNAL.fullmatch(file.dotted_path(node)):
-            yield node.lineno, text
+        if not isinstance(node, ast.expr):
+            continue
+        path = file.dotted_path(node)
+        for pattern, note in _WITHOUT_COUNTERPART.items():
+            if re.fullmatch(pattern, path):
+                yield node.lineno, _(note)
 
 
 def _imports_of_models(file: SourceFile) -> Iterator[tuple[int, str]]:
@@ -103,23 +113,3 @@ def _object_listed_by(file: SourceFile, call: ast.Call) -> str:
     if function in {"dir", "inspect.getmembers"} and call.args:
         return file.dotted_path(call.args[0])
     return ""
-
-
-def _uses_of_constance_admin(file: SourceFile) -> Iterator[tuple[int, str]]:
-    form_text = _(
-        "this uses constance's form, which raft_config does not call. Move its checks to "
-        'validators or RAFT_CONFIG["CLEAN"]. For a page of your own, use '
-        "raft_config.forms.SettingsForm."
-    )
-    admin_text = _(
-        "this uses constance's admin. raft_config has its own pages, where your changes "
-        "do not apply."
-    )
-    for node in file.nodes:
-        if not isinstance(node, ast.expr):
-            continue
-        path = file.dotted_path(node)
-        if _CONSTANCE_FORM.fullmatch(path):
-            yield node.lineno, form_text
-        elif _CONSTANCE_ADMIN.fullmatch(path):
-            yield node.lineno, admin_text

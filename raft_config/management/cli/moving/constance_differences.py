@@ -1,4 +1,4 @@
-"""Finds the values in constance's table that differ from ours, so that none is skipped unseen."""
+"""Finds the values in constance's table that differ from ours, so that each is reported."""
 
 from __future__ import annotations
 

@@ -47,15 +47,13 @@ def copy_values(
     app: str,
     notes: Sequence[str] = (),
     has_rules: bool = False,
-    stores_defaults: bool = False,
     refusal: str = "",
 ) -> Exit:
     """Copy the values in `stored`, which maps each name to a value or an error.
 
     An error explains why that value cannot be copied. `notes` list what behaves differently here,
-    or is not copied. If the other app `has_rules`, each value also replaces the setting's rules
-    here; otherwise it replaces only the value for everybody else. With `stores_defaults`, a value
-    that equals its default is stored too, so that it stays when somebody edits that default.
+    or is not copied. If the other app `has_rules`, as waffle does, each value also replaces the
+    setting's rules here, and is stored even if it equals the default, which somebody may edit.
     `refusal` replaces the advice for values that cannot be copied.
     """
     catch_up(terminal, options)
@@ -63,7 +61,7 @@ def copy_values(
         present = dict(loaded.values)
         if has_rules:
             present |= {**loaded.conditional, **loaded.off}
-        plan, problems = _plan(stored, loaded, present, stores_defaults=stores_defaults)
+        plan, problems = _plan(stored, loaded, present, stores_defaults=has_rules)
     new_values = {**plan.values, **{name: declared()[name].default for name in plan.reset}}
     kept = [name for name in new_values if plan.expected[name] and not options.overwrite]
     not_copied = [Difference.of_values(name, present[name], new_values[name]) for name in kept]

@@ -46,6 +46,7 @@ from .old_app import CodeReview, review_code
 from .waffle_defaults import (
     answer_without_row,
     answers_without_row,
+    kind_of_row,
     notes_on_other_rows,
     notes_on_undecided,
     waffle_setting,
@@ -113,9 +114,7 @@ def _copy(terminal: Terminal, options: Namespace) -> Exit:
         notes.append(title % ", ".join(without_row))
         notes += _snippet([_declaration_of_use(use) for use in without_row.values()])
     values |= not_declared(undeclared)
-    return copy_values(
-        terminal, options, values, app="waffle", notes=notes, has_rules=True, stores_defaults=True
-    )
+    return copy_values(terminal, options, values, app="waffle", notes=notes, has_rules=True)
 
 
 def _review_code() -> CodeReview:
@@ -151,13 +150,12 @@ def _snippet(declarations: Sequence[str]) -> list[str]:
 
 
 def _parse_relation(text: str) -> Relation:
-    import waffle  # noqa: PLC0415 - an app that few projects have
-
     lookup, sign, attribute = (part.strip() for part in text.partition("="))
     if not (lookup and sign and re.fullmatch(r"([a-zA-Z_]\w*)?", attribute)):
         raise CommandError(_("Write --relation FIELD=ATTRIBUTE, such as customers=customer."))
+    flag_model, *_others = _models()
     try:
-        waffle.get_waffle_flag_model()._default_manager.values_list(lookup)  # noqa: SLF001
+        flag_model._default_manager.values_list(lookup)  # noqa: SLF001
     except FieldError as error:
         raise CommandError(f"--relation {text}: {error}") from error
     return Relation(lookup, attribute.lower())
@@ -194,9 +192,9 @@ def _models() -> tuple[Any, ...]:
 
 def _convert_row(stored: Any, relations: Sequence[Relation]) -> Any:
     """The setting's value for a switch, sample or flag; a SchemaError if it cannot be copied."""
-    if hasattr(stored, "active"):  # a switch
+    if kind_of_row(stored) == "switch":
         return stored.active
-    if not hasattr(stored, "everyone"):  # a sample
+    if kind_of_row(stored) == "sample":
         if 0 < stored.percent < ALL:
             return Conditional(False, {_share(stored): True})  # noqa: FBT003 - the value
         return bool(stored.percent)
@@ -342,7 +340,7 @@ def _notes(name: str, stored: Any, relations: Sequence[Relation]) -> Iterator[st
     """Notes on the cases in which a visitor may get a different answer than from waffle."""
     if name not in {stored.name, stored.name.upper().replace("-", "_")}:
         yield _("in waffle its name is %s") % stored.name
-    if hasattr(stored, "everyone"):  # a flag
+    if kind_of_row(stored) == "flag":
         if stored.everyone is None:
             yield from _notes_on_rules(stored, relations)
         else:
@@ -401,7 +399,7 @@ def _notes_on_overridden_rules(
 
 
 def _notes_on_own_is_active(flag: Any) -> Iterator[str]:
-    """The project's `is_active()` has the last word in waffle, even while "Everyone" is set."""
+    """In waffle, the project's `is_active()` decides, even while "Everyone" is set."""
     if not _overrides(type(flag), "is_active"):
         return
     if flag.everyone:

@@ -70,7 +70,7 @@ def notes_on_other_rows(
         if use.app != WAFFLE or use.name not in rows_by_name:
             continue
         flag = use.flag.removeprefix("!")
-        stored = {(_kind_of_row(row), row.name) for row in rows_by_name[use.name]}
+        stored = {(kind_of_row(row), row.name) for row in rows_by_name[use.name]}
         if (_kind_of_use(use), flag) not in stored:
             yield text % {"place": use.place, "flag": flag, "name": use.name}
 
@@ -83,7 +83,7 @@ def _kind_of_use(use: FlagUse) -> str:
     return next(kind for kind in _KINDS if kind in use.reader)
 
 
-def _kind_of_row(row: Any) -> str:
+def kind_of_row(row: Any) -> str:
     if hasattr(row, "everyone"):
         return "flag"
     return "switch" if hasattr(row, "active") else "sample"
