@@ -6,7 +6,7 @@ refused, because a misspelt one would otherwise be ignored.
 
 from __future__ import annotations
 
-from typing import Final
+from typing import Any, Final
 
 from django.utils.translation import gettext_lazy as _
 from rest_framework import serializers as s
@@ -133,6 +133,10 @@ class ImportQuery(WriteQuery):
 
 # -- bodies
 
+# With `max_length`, a list is counted before its items are validated, which is slow.
+_CASES: Final[dict[str, Any]] = {"many": True, "max_length": MAX_PARTS_IN_ALL}
+_STEPS: Final[dict[str, Any]] = {"many": True, "max_length": MAX_STEPS}
+
 
 class CaseSerializer(StrictSerializer):
     """The value for those visitors for whom a condition holds."""
@@ -159,7 +163,7 @@ class UpdateSerializer(RequestScheduleSerializer):
         child=s.JSONField(allow_null=True), required=False, help_text="The new values, by name."
     )
     when = s.DictField(
-        child=CaseSerializer(many=True, max_length=MAX_PARTS_IN_ALL),
+        child=CaseSerializer(**_CASES),
         required=False,
         help_text="Values for some visitors, by name. They replace the existing conditions.",
     )
@@ -176,7 +180,7 @@ class EditScheduleSerializer(RequestNoteSerializer):
         child=s.JSONField(allow_null=True), required=False, help_text="The new values, by name."
     )
     when = s.DictField(
-        child=CaseSerializer(many=True, max_length=MAX_PARTS_IN_ALL),
+        child=CaseSerializer(**_CASES),
         required=False,
         help_text="Values for some visitors, by name. They replace the existing conditions.",
     )
@@ -186,12 +190,7 @@ class EditScheduleSerializer(RequestNoteSerializer):
 
 class SetOneSerializer(RequestScheduleSerializer):
     value = s.JSONField(allow_null=True, help_text="The new value.")
-    when = CaseSerializer(
-        many=True,
-        max_length=MAX_PARTS_IN_ALL,
-        required=False,
-        help_text="Replaces the existing conditions.",
-    )
+    when = CaseSerializer(**_CASES, required=False, help_text="Replaces the existing conditions.")
     expected = Index(required=False, help_text=EXPECTED)
 
 
@@ -221,9 +220,7 @@ class StepSerializer(StrictSerializer):
 
 class StartRolloutSerializer(RequestNoteSerializer):
     value = s.JSONField(allow_null=True, help_text="The new value.")
-    steps = StepSerializer(
-        many=True, max_length=MAX_STEPS, help_text="Who gets it next, and for how long."
-    )
+    steps = StepSerializer(**_STEPS, help_text="Who gets it next, and for how long.")
     guard = Flag(
         required=False,
         help_text="False: do not count requests, and never take the value back automatically.",
