@@ -230,13 +230,21 @@ def is_typed_seconds(raw: object) -> bool:
 
 
 def require_clear_seconds(given: object) -> None:
-    """Raise ValidationError for seconds that look like our JSON, where 300000000 is 5 minutes."""
+    """Raise ValidationError for seconds that look like our JSON, where 300000000 is 5 minutes.
+
+    Only text can have been copied from there, so a program's own number is refused more rarely.
+    """
     is_number = isinstance(given, int) and abs(given) <= MAX_INTEGER
     if not (is_number or isinstance(given, str)):
         return
     text = str(given).strip()
     if match := re.fullmatch(r"(-?[1-9]\d*)000000", text):
         raise _ambiguous(text, f"{match[1]}s", f"{text}s")
+    if isinstance(given, str) and re.fullmatch(r"-?[1-9]\d{4,18}", text):  # 10 ms, or more
+        number = int(text)
+        is_few_hours = number % seconds_in("h") == 0 and abs(number) < seconds_in("d")
+        if not (is_few_hours or is_typed_seconds(number)):
+            raise _ambiguous(text, f"{Decimal(number) / _MILLISECOND}ms", f"{text}s")
 
 
 def parse_lines(text: str) -> str:
