@@ -10,11 +10,11 @@ raise ValidationError.
 
 **The log** is strict, because every node must decode it identically. An encoded value names the
 type that it was written as, since another release may declare a different type. `decode` accepts
-the values that `encode` writes, for the declared type or a narrower one (an int as a float).
+the values that `encode` writes, for the declared type or one that `conversions` allows.
 Anything else raises SchemaError. The reader then uses the declared default and keeps the encoded
-value, which an older release can still read after a downgrade. Validators and choices are not
-checked again: an accepted value stays in force until somebody changes it. `stored_values`
-explains what happens to rules and fields that this release does not know.
+value, which an older release can still read after a downgrade. Validators and choices are checked
+again only for a conversion: an accepted value stays in force until somebody changes it.
+`stored_values` explains what happens to rules and fields that this release does not know.
 
 A secret is stored with the type "secret", and contains an ordinary encoded value in encrypted form.
 A setting may become secret later, or stop being secret, so both forms can always be read.
@@ -42,6 +42,7 @@ from django import forms
 from django.core.exceptions import ValidationError
 from django.utils.functional import Promise
 from django.utils.translation import gettext_lazy as _
+from django.utils.translation import override
 
 from .. import schema  # submodules load on first use, not when settings.py is imported
 from ..exceptions import SchemaError, noop
@@ -407,6 +408,20 @@ class Codec(DeclaredType[T]):
 class Cleaner(Codec[T]):
     """The part of `Setting` that parses and validates input."""
 
+    def load(self, stored: object, raw: Any) -> T:
+        """Like `Codec.load`, but also convert a value from before the type was changed."""
+        try:
+            return super().load(stored, raw)
+        except SchemaError:
+            is_builtin = self.kind_name in schema.kinds.BUILTIN
+            if is_builtin and schema.conversions.is_convertible(stored, self.kind.stored):
+                # A validator may raise anything. Every reader gets the same value, in any language.
+                with suppress(Exception), override(None):
+                    text = schema.conversions.as_input(raw, stored, self.kind.stored)
+                    if text is not None or self.nullable:
+                        return self.clean_offline(text)
+            raise
+
     def write(self, value: Any) -> str:
         """Format a value as a string that `parse` accepts. A secret is not masked here."""
         if isinstance(value, schema.Conditional):
@@ -444,11 +459,12 @@ class Cleaner(Codec[T]):
         self.require_room(raw)
         with self._masking_errors(raw):
             if self.shape and isinstance(raw, dict | list):
-                return self.clean(raw)
+                return self.clean(self.shape.with_types(raw))
             if self.kind_name == "list" and isinstance(raw, list):
+                items = [self.items.with_type(item) for item in raw]
                 if self.checks_items:
-                    return self.clean(raw)
-                raw = self.to_json(self.items.converted(raw))
+                    return self.clean(items)
+                raw = self.to_json(items)
             if is_duration:
                 raw = schema.text.duration_in_json(raw)
             try:

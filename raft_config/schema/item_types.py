@@ -10,8 +10,8 @@
 from __future__ import annotations
 
 import datetime as dt
-from collections.abc import Callable, Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from enum import Enum
 from typing import Any, Final
@@ -21,6 +21,8 @@ from django.utils.translation import gettext as _
 from django.utils.translation import override
 
 from ..exceptions import SchemaError, noop
+from .codec import validation_error
+from .conversions import as_input, is_convertible
 from .enums import kind_of_enum, label_of_member
 from .fields import setting_field
 from .kinds import BUILTIN, ITEM_KINDS, PYTHON_TYPES, TYPE, VALUE, loaded_items
@@ -81,14 +83,22 @@ class Items:
             return False
         return set(map(type, items)) == {PLAIN_TYPES[self.kind]}
 
+    def has_type(self, item: object) -> bool:
+        return PYTHON_TYPES.get(type(item)) == self.kind
+
+    def with_type(self, item: Any) -> Any:
+        """Give a type that JSON lacks to an item that was stored or sent without it, if it fits."""
+        if self.kind in ITEM_KINDS and not self.has_type(item):
+            with suppress(SchemaError):
+                return self.read_all([item])[0]
+        return item
+
     def _read(self, raw: Any) -> Any:
         """Decode an item in this type's stored form. Raises one of _UNREADABLE."""
-        if isinstance(raw, dict) and raw.keys() == {TYPE, VALUE}:
-            stored, content = raw[TYPE], raw[VALUE]
-        else:
-            stored = _JSON_KINDS.get(type(raw), "")
-            content = raw
-        read = BUILTIN[str(self.kind)].reads["text" if stored == "str" else stored]
+        kind = BUILTIN[str(self.kind)]
+        stored, content = _type_and_content(raw)
+        # Only people write 1.085 for 1085. In a program's JSON it is a Decimal without its tag.
+        read = kind.reads[kind.stored if stored == "text" else stored]
         item = read(content)
         return self.enum(item).value if self.enum else item
 
@@ -96,8 +106,12 @@ class Items:
         kind = BUILTIN[str(self.kind)]
         with suppress(*_UNREADABLE):
             return self._read(raw)
+        stored, content = _type_and_content(raw)
         try:
-            item = clean(loaded_items(raw))
+            if is_convertible(stored, kind.stored):
+                item = clean(as_input(content, stored, kind.stored))
+            else:
+                item = clean(loaded_items(raw))
             return kind.reads[kind.stored](kind.dump(item))  # input must be storable too
         except _UNREADABLE as error:
             name = self.enum.__name__ if self.enum else self.kind
@@ -154,16 +168,19 @@ class Items:
         def clean(item: Any) -> Any:
             if _JSON_KINDS.get(type(item)) == name:  # a form field would take ten times as long
                 return item
-            if isinstance(item, dict) and self.kind in ITEM_KINDS:  # as `to_json` writes it
-                with suppress(*_UNREADABLE):
+            if name in ITEM_KINDS and _is_tagged(item):  # as `to_json` writes it
+                with _refusing_unreadable(name):
                     return self._read(item)
             if name == "timedelta" and isinstance(item, int | float):
                 raise ValidationError(_('A duration needs a unit, such as "90s" or "2h".'))
             if not isinstance(item, (str, *kind.accepts)) or isinstance(item, kind.refuses):
-                problem = _("must be of type %(kind)s, not %(type)s")
-                facts = {"kind": name, "type": type(item).__name__}
-                raise ValidationError(_("The value %(problem)s.") % {"problem": problem % facts})
-            return field.clean(item)
+                problem = noop("must be of type %(kind)s, not %(type)s")
+                raise validation_error(SchemaError(problem, kind=name, type=type(item).__name__))
+            cleaned = field.clean(item)
+            if name in ITEM_KINDS:  # a form field accepts more than can be stored
+                with _refusing_unreadable(name):
+                    kind.reads[name](kind.dump(cleaned))
+            return cleaned
 
         return _enum_cleaner(self.enum, clean) if self.enum else clean
 
@@ -190,6 +207,30 @@ def declared_items(item_type: Any, default: object, enum: type[Enum] | None) -> 
     return Items(kind, enum, is_declared=True)
 
 
+def _is_tagged(raw: object) -> bool:
+    return isinstance(raw, dict) and raw.keys() == {TYPE, VALUE}
+
+
+def _type_and_content(raw: Any) -> tuple[Any, Any]:
+    """The type of a stored item, named as in an encoded value, and its JSON without the tag."""
+    if _is_tagged(raw):
+        return raw[TYPE], raw[VALUE]
+    if isinstance(raw, str):
+        return "text", raw
+    return _JSON_KINDS.get(type(raw)), raw
+
+
+@contextmanager
+def _refusing_unreadable(kind_name: str) -> Iterator[None]:
+    try:
+        yield
+    except SchemaError as error:
+        raise validation_error(error) from error
+    except _UNREADABLE as error:
+        problem = SchemaError(noop("is not a valid %(kind)s"), kind=kind_name)
+        raise validation_error(problem) from error
+
+
 def _enum_cleaner(enum: type[Enum], clean: Callable[[Any], Any]) -> Callable[[Any], Any]:
     """Wrap `clean` so that it accepts only the values or labels of the Enum's members."""
     labels = member_labels(enum)
@@ -201,8 +242,7 @@ def _enum_cleaner(enum: type[Enum], clean: Callable[[Any], Any]) -> Callable[[An
         with suppress(ValidationError, ValueError):
             return enum(clean(item)).value
         listed = ", ".join(in_quotes_if_needed(label_of_member(member)) for member in enum)
-        problem = _("is not one of %(values)s") % {"values": listed}
-        raise ValidationError(_("The value %(problem)s.") % {"problem": problem})
+        raise validation_error(SchemaError(noop("is not one of %(values)s"), values=listed))
 
     return choose
 

@@ -78,6 +78,10 @@ class Shape:
 
     # -- the log
 
+    def with_types(self, value: Any) -> Any:
+        """Apply `Items.with_type` to each part whose type is known."""
+        return self.converted(value, lambda items, given, _path: items.with_type(given))
+
     def checking(self, kind: Kind) -> Kind:
         """Return a copy of the dict or list kind that decodes and cleans values of these types."""
         load_plain = kind.reads["json"]
@@ -87,7 +91,7 @@ class Shape:
         def read(raw: Any) -> Any:
             if items := self.declared_values:
                 return _read_declared(items, load_plain(raw))
-            return self.converted(load_typed(raw), _read_inferred)
+            return self.with_types(load_typed(raw))
 
         def make_field(*, nullable: bool, **options: Any) -> forms.Field:
             return ShapedField(self, nullable=nullable, **options)
@@ -122,7 +126,7 @@ class Shape:
         """The value as people write it in JSON: with "49.90" for a Decimal."""
 
         def write_one(items: Items, given: Any, _path: Path) -> Any:
-            return write(given) if items.kind in ITEM_KINDS and _has_type(items, given) else given
+            return write(given) if items.kind in ITEM_KINDS and items.has_type(given) else given
 
         return self.converted(plain_value(value), write_one)
 
@@ -186,20 +190,6 @@ def _read_declared(items: Items, stored: Mapping[str, Any]) -> dict[str, Any]:
     if items.enum:
         values = [items.enum(value) for value in values]
     return dict(zip(stored, values, strict=True))
-
-
-def _read_inferred(items: Items, value: Any, _path: Path) -> Any:
-    """A value that was stored without its type gets it. One that does not fit stays as it is."""
-    if _has_type(items, value):
-        return value
-    try:
-        return items.read_all([value])[0]
-    except SchemaError:
-        return value
-
-
-def _has_type(items: Items, value: object) -> bool:
-    return PYTHON_TYPES.get(type(value)) == items.kind
 
 
 def _in_words(path: Path) -> str:

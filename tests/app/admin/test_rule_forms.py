@@ -175,9 +175,10 @@ def test_first_rule_is_not_called_unreadable_if_a_colleague_has_added_one_too():
 
 
 @pytest.mark.usefixtures("may_change_everything")
-def test_value_of_another_type_is_converted_by_saving_its_own_form_untouched():
-    sent = submit(form_of("5"), {})
-    assert saved_values(sent) == {"LIMIT": Conditional(5)}
+def test_value_of_another_type_is_converted_by_saving_its_own_form_untouched(set_raft_config):
+    set_raft_config(SETTINGS={"LIMIT": Setting("few")})
+    sent = submit(form_of(True), {})
+    assert saved_values(sent) == {"LIMIT": Conditional("true")}
 
 
 @pytest.mark.usefixtures("may_change_everything")

@@ -82,6 +82,6 @@ def test_filter_for_scheduled_changes_finds_a_running_temporary_value_too(editor
 
 def test_value_that_the_code_can_no_longer_read_needs_attention(editor, update_raft_config):
     config.LIMIT = 20
-    declared = {"LOOSE": Setting(1), "LIMIT": Setting("text")}
+    declared = {"LOOSE": Setting(1), "LIMIT": Setting("#ffffff", type="colour")}
     update_raft_config(SETTINGS=declared)
     assert re.search("Needs attention LIMIT .* LOOSE", editor.text(LIST))

@@ -42,8 +42,8 @@ def test_end_before_a_scheduled_change_brings_back_the_previous_value_until_then
 
 def test_end_does_not_bring_back_a_value_that_can_no_longer_be_read(editor, update_raft_config):
     config.LIMIT = 20
-    update_raft_config(SETTINGS={"LIMIT": Setting("few")})
-    config.LIMIT = "many"
+    update_raft_config(SETTINGS={"LIMIT": Setting("#ffffff", type="colour")})
+    config.LIMIT = "#000000"
 
     assert NEEDS_A_VALUE in text_of(editor.send(LIMIT, 200, expires_at=typed(2)))
 

@@ -189,7 +189,7 @@ def test_decode_accepts_only_what_encode_writes(kind, stored, raw):
         '{"type":"int","value":NaN}',
         '{"type":"int","value":9223372036854775808}',
         '{"type":"int","value":' + "9" * 5000 + "}",
-        '{"type":"text","value":"5"}',
+        '{"type":"text","value":5}',
         "[" * 100_000,
         None,
         5,
@@ -302,9 +302,7 @@ def test_text_is_read_as_an_email_url_or_colour_only_if_it_is_one(kind, fine, wr
         setting.decode(Setting("x").encode(wrong))
 
 
-@pytest.mark.parametrize(
-    ("was", "now"), [("5", 5), (5, "5"), (1.5, 1), (True, 1), (1, True), (2**53 + 1, 1.5)]
-)
+@pytest.mark.parametrize(("was", "now"), [("five", 5), (1.5, 1), (True, 1), (2**53 + 1, 1.5)])
 def test_any_other_type_falls_back_to_the_default(was, now):
     text = Setting(was).encode(was)
     with pytest.raises(SchemaError, match=r"was stored as|too large for a float"):
