@@ -278,8 +278,10 @@ class Closing(Writable):
     user: object
 
     @property
-    def immediate_values(self) -> Mapping[str, str | None]:
-        return self.request.texts if self.status == RequestStatus.APPROVED else {}
+    def new_values(self) -> Mapping[str, Any]:
+        if self.status != RequestStatus.APPROVED:
+            return {}
+        return {name: state_in(name, text).whole for name, text in self.request.texts.items()}
 
     def effects(self, reader: Any = None, wording: Wording = PLAIN) -> Effects:
         if self.status != RequestStatus.APPROVED:

@@ -10,7 +10,7 @@ from typing import Any
 from ..live.setting_state import SettingState, state_in
 from ..schema import SchemaError, Setting
 from ..schema.encryption import token_of
-from ..schema.stored_format import parse_cases
+from ..schema.stored_format import parse_cases, without_mark
 from ..schema.strict_json import MAX_INTEGER, parse_json
 from .unreadable import decode_each, may_show
 
@@ -62,7 +62,7 @@ def _parse_pair(name: str, pair: Any) -> Shown:
 
 def shown_state(setting: Setting[Any], state: SettingState) -> Shown:
     """What a page shows of a setting. If it is switched off, that is the value it will resume."""
-    text = state.value_text
+    text = without_mark(state.value_text)
     if setting.is_secret:
         return Shown(state.index, None)
     if (

@@ -16,6 +16,7 @@ from collections.abc import Iterable, Sequence
 from typing import Final, NamedTuple
 
 from ..live.setting_state import SettingState
+from ..schema.stored_format import keeps_rules
 from ..state_machine import AnyCommand, Command, Scheduled, is_end
 
 SHORT_SCHEDULE: Final = 12
@@ -61,8 +62,10 @@ def nearby_rows(
     nearby = [row for row in rows if is_end(row) or period.touches(row)]
     permanent = [row for row in rows if not (is_end(row) or row.expires_at)]
     earlier = [row for row in permanent if row.apply_at < period.start]
-    if earlier:
-        nearby.append(max(earlier, key=lambda row: (row.apply_at, row.schedule_id)))
+    earlier.sort(key=lambda row: (row.apply_at, row.schedule_id))
+    nearby += earlier[-1:]
+    # If that is only a base value, its rules come from one of those before it.
+    nearby += [row for row in earlier[:-1] if not keeps_rules(row.values[state.name])][-1:]
     return nearby
 
 

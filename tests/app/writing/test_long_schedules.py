@@ -91,19 +91,15 @@ def test_clean_follows_a_setting_that_it_reads_only_later(update_raft_config):
         config.set("FEE", 20)
 
 
-def test_edit_of_rules_searches_the_history_as_often_for_a_longer_schedule():
-    def searches(value_for_staff):
-        with mock.patch.object(records, "changes", wraps=records.changes) as search:
-            config.set("FEE", Conditional(5, {"staff": value_for_staff}))
-        return search.call_count
-
+def test_value_after_a_distant_scheduled_rule_is_checked_with_that_rule(update_raft_config):
     config.set("FEE", Conditional(5, {"staff": 0}))
-    config.set("FEE", 5, apply_at=at(1))
-    with_one = searches(1)
-    config.set("FEE", Conditional(5, {"staff": 0}))
-    for hour in range(2, 12):
-        config.set("FEE", 5, apply_at=at(hour))
-    assert searches(2) <= 2 * with_one  # they were planned on two occasions
+    config.set("FEE", Conditional(5, {"staff": 1}), apply_at=at(0.5))
+    schedule_hourly(range(1, 15), is_temporary=False)
+    config.set("LIMIT", 90, apply_at=at(30))
+    seen = set()
+    update_raft_config(CLEAN=lambda values: seen.add((values["FEE"], values["LIMIT"])))
+    config.set("FEE", 50, apply_at=at(20))
+    assert {fee for fee, limit in seen if limit == 90} == {50, 1}
 
 
 def test_log_warns_of_an_overlap_but_has_no_partial_timeline(caplog):

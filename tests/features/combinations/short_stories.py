@@ -168,7 +168,10 @@ class ShortStories(LocalSteps):
             return
         self._node(node).start_early(interface, as_seconds(plan.at))
         self.model.data.plans.remove(plan)
-        self._plan(plan.values, None, plan.until, plan.interrupts)
+        value = plan.values["limit"]
+        if value.is_plain:
+            value = self.model.value_for("limit", value.plain)
+        self._plan({"limit": value}, None, plan.until, plan.interrupts)
 
     @needs(lambda self: self._running_plan())
     def correct(self):
