@@ -78,7 +78,8 @@ class Outlook:
     def __init__(self) -> None:
         self._reach = Reach()
         self._foresight: Foresight | None = None
-        self._unsure_at_version: int | None = None
+        self._unsure_at: tuple[int, float | None] | None = None
+        """The index, and the time of the last heartbeat, when this process became unsure."""
         # These times are on the monotonic clock.
         self._unsure_since = 0.0
         self._extended_at = 0.0
@@ -89,7 +90,8 @@ class Outlook:
         is_nested = is_polling.get() or _is_looking.get()
         is_check_due = time.monotonic() >= self._check_at and not is_nested
         if is_check_due and self._is_clock_settled(loaded.refresher):
-            self._update_reach(_look_for_leader(loaded), loaded.version)
+            contact, heard_at = _look_for_leader(loaded)
+            self._update_reach(contact, heard_at, loaded.version)
         reach = self._reach
         if reach.until > time.time():  # the clock was set back
             reach = self._reach = Reach()
@@ -114,28 +116,36 @@ class Outlook:
             refresher.clock_offset = offset
         return time.monotonic() >= self._clock_settles_at
 
-    def _update_reach(self, contact: LeaderContact, version: int) -> None:
+    def _update_reach(self, contact: LeaderContact, heard_at: float | None, version: int) -> None:
         now = time.monotonic()
         has_recovered = (
             contact is LeaderContact.ALONE and now > self._extended_at + RECOVERY_SECONDS
         )
-        if self._is_without_leader(contact, version):
+        if self._is_without_leader(contact, heard_at, version):
             self._extended_at = now
             self._reach = Reach(time.time() - GRACE_SECONDS, version)
         elif has_recovered or contact is LeaderContact.WRONG_CLOCK:
             self._reach = Reach()
         self._check_at = now + POLL_SECONDS
 
-    def _is_without_leader(self, contact: LeaderContact, version: int) -> bool:
-        """A process that is unsure waits a few seconds for a leader, or for an entry to arrive."""
+    def _is_without_leader(
+        self, contact: LeaderContact, heard_at: float | None, version: int
+    ) -> bool:
+        """A process that is unsure waits for a leader, an entry or the next heartbeat.
+
+        To a machine whose clock is fast, every heartbeat looks old. But their times still differ.
+        """
         if contact not in (LeaderContact.NONE, LeaderContact.UNSURE):
-            self._unsure_at_version = None
+            self._unsure_at = None
             return False
-        if self._unsure_at_version == version:
-            return time.monotonic() >= self._unsure_since + GRACE_SECONDS
+        if self._unsure_at == (version, heard_at):
+            wait_seconds = GRACE_SECONDS
+            if heard_at and contact is LeaderContact.UNSURE:  # the cluster may be at rest
+                wait_seconds = max(wait_seconds, longest_silence(get_config().timing))
+            return time.monotonic() >= self._unsure_since + wait_seconds
         if contact is LeaderContact.UNSURE:
             self._unsure_since = time.monotonic()
-            self._unsure_at_version = version
+            self._unsure_at = (version, heard_at)
         return contact is LeaderContact.NONE
 
 
@@ -150,16 +160,17 @@ def with_overdue_changes(loaded: Loaded) -> Loaded:
     return outlook.values_for(loaded)
 
 
-def _look_for_leader(loaded: Loaded) -> LeaderContact:
+def _look_for_leader(loaded: Loaded) -> tuple[LeaderContact, float | None]:
     refresher = loaded.refresher
     if refresher.problem is not None:  # one slow answer is not an outage
-        return LeaderContact.NONE if refresher.age_seconds > GRACE_SECONDS else LeaderContact.UNSURE
+        is_outage = refresher.age_seconds > GRACE_SECONDS
+        return (LeaderContact.NONE if is_outage else LeaderContact.UNSURE), None
     token = _is_looking.set(True)
     try:
         return refresher.query(partial(contact_of, get_node()))
     except Exception as error:  # noqa: BLE001 - a read that has values must not fail
         logger.debug("It is unknown whether this node has a leader: %s", error)
-        return LeaderContact.UNSURE
+        return LeaderContact.UNSURE, None
     finally:
         _is_looking.reset(token)
 

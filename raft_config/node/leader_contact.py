@@ -8,7 +8,6 @@ from ..core.state import NodeState
 from ..core.step_context import allowed_silence, last_contact_time
 from ..exceptions import ClockSkewError
 from ..storage.queries import GRACE_SECONDS, vendor_of
-from .journal import REPEATED_SECONDS
 from .node import Node
 
 
@@ -25,19 +24,22 @@ class LeaderContact(Enum):
     """Messages are refused because of their time, so nothing can be said to be due."""
 
 
-def contact_of(node: Node) -> LeaderContact:
-    """This only reads. Raises the errors of the database."""
+def contact_of(node: Node) -> tuple[LeaderContact, float | None]:
+    """Also returns when a leader was last heard. This only reads, and raises database errors."""
     state = node.storage.load()
     if state is None:
-        return LeaderContact.UNSURE
+        return LeaderContact.UNSURE, None
+    heard_at = last_contact_time(state, node.clock())
+    return _judge_contact(node, state, heard_at), heard_at
+
+
+def _judge_contact(node: Node, state: NodeState, heard_at: float | None) -> LeaderContact:
     if state.is_only_voter:
         return LeaderContact.NONE if _refuses_writes(node) else LeaderContact.ALONE
     now = node.clock()
-    contact_at = last_contact_time(state, now)
-    if contact_at and abs(now - contact_at) <= allowed_silence(state, node.config.timing, now):
+    if heard_at and abs(now - heard_at) <= allowed_silence(state, node.config.timing, now):
         return LeaderContact.LEADER
-    since = now - 2 * REPEATED_SECONDS
-    if node.journal.tables.subjects_since("refused", since, ClockSkewError.__name__):
+    if node.journal.refused_for(ClockSkewError.__name__):
         return LeaderContact.WRONG_CLOCK
     if _has_looked_in_vain(node, state) or _refuses_writes(node):
         return LeaderContact.NONE

@@ -92,7 +92,7 @@ class ReachabilityCheck:
     def _leads_for_skip(self) -> bool:
         """Whether `raft_skip` was just run here. It needs a leader, but all nodes have halted."""
         node = self._node
-        return node.journal.tables.happened_since("skipping", node.clock() - SKIP_SECONDS)
+        return bool(node.journal.tables.subjects_around(node.clock(), SKIP_SECONDS, "skipping"))
 
     def _poll(self, rest_seconds: float) -> bool | None:
         """Return the result of the last ping, or None if there is no new one; ping again if due.

@@ -100,12 +100,10 @@ class JournalTables:
         """The newest first."""
         return list(Event.objects.using(self.alias)[:limit])
 
-    def happened_since(self, kind: str, at: float) -> bool:
-        """Whether an event of this kind happened at or after the time `at`."""
-        return Event.objects.using(self.alias).filter(kind=kind, at__gte=at).exists()
-
-    def subjects_since(self, kind: str, at: float, detail: str = "") -> list[str]:
-        events = Event.objects.using(self.alias).filter(kind=kind, at__gte=at, detail=detail)
+    def subjects_around(self, now: float, seconds: float, kind: str, **fields: str) -> list[str]:
+        """The subjects of recent events. A clock that was fast has left events in the future."""
+        times = (now - seconds, now + seconds)
+        events = Event.objects.using(self.alias).filter(kind=kind, at__range=times, **fields)
         return sorted(set(events.values_list("subject", flat=True)))
 
     def latest_event(self, *kinds: str) -> Event | None:

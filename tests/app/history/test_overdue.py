@@ -101,13 +101,14 @@ def signals():
 
 
 @contextmanager
-def follower(*, silent_seconds, rest_seconds=0.0, off_seconds=0.0):
+def follower(*, silent_seconds=0.0, heard_at=None, rest_seconds=0.0, off_seconds=0.0):
     """Make the node's row that of one of three members."""
     node = get_node()
     names = (node.node_id, "x", "y")
+    heard_at = heard_at or time.time() - silent_seconds
     state = node.state.with_changes(
         configuration=Configuration(tuple(Member(name) for name in names)),
-        role=Follower(time.time() - off_seconds, "x", heard_at=time.time() - silent_seconds),
+        role=Follower(time.time() - off_seconds, "x", heard_at=heard_at),
         rest_seconds=rest_seconds,
     )
     with patch.object(node.storage, "load", return_value=state):
@@ -130,6 +131,7 @@ def give_up_on_leader():
 
 def let_grace_pass(monkeypatch):
     monkeypatch.setattr(overdue, "GRACE_SECONDS", 0.0)
+    monkeypatch.setattr(overdue, "longest_silence", lambda _timing: 0.0)
     monkeypatch.setattr(overdue.Outlook, "_is_clock_settled", lambda *_: True)
 
 
@@ -182,11 +184,24 @@ def test_node_that_has_just_started_first_looks_for_its_leader(go_to, monkeypatc
     if had_given_up:
         give_up_on_leader()
     go_to(1, can_write=True)
-    with follower(silent_seconds=3600, off_seconds=3600):
+    with follower(heard_at=at(-60).timestamp(), off_seconds=3600):
         assert config.ON_SALE is False
-    with follower(silent_seconds=3600):  # after its first tick
+    with follower(heard_at=at(-60).timestamp()):  # after its first tick
         assert config.ON_SALE is False
         let_grace_pass(monkeypatch)
+        assert config.ON_SALE is True
+
+
+def test_fast_clock_does_not_run_ahead_while_heartbeats_arrive(go_to, monkeypatch):
+    config.set("ON_SALE", True, apply_at=at(0))
+    go_to(1, can_write=True)
+    let_grace_pass(monkeypatch)
+    for minutes in (-60, -59, -58):
+        with follower(heard_at=at(minutes).timestamp(), off_seconds=3600):
+            assert config.ON_SALE is False
+    with follower(heard_at=at(-58).timestamp(), off_seconds=3600):
+        with patch.object(overdue, "longest_silence", return_value=3600):  # a rest
+            assert config.ON_SALE is False
         assert config.ON_SALE is True
 
 
@@ -237,6 +252,18 @@ def test_node_that_refuses_its_leader_because_of_the_clock_waits(go_to):
     go_to(1)
     get_node().journal.refused("x", "ClockSkewError")
     with follower(silent_seconds=60):
+        assert config.ON_SALE is False
+
+
+def test_refusal_counts_only_until_the_clock_is_corrected(go_to):
+    config.set("ON_SALE", True, apply_at=at(0))
+    journal = get_node().journal
+    go_to(24 * 60)
+    journal.refused("x", "ClockSkewError")
+    go_to(1)
+    with follower(silent_seconds=60):
+        assert config.ON_SALE is True
+        journal.refused("x", "ClockSkewError")
         assert config.ON_SALE is False
 
 

@@ -87,10 +87,11 @@ def test_disagreement_lasts_until_a_comparison_finds_the_nodes_equal(tables):
     assert reported == ["", "c", "c", ""]
 
 
-def test_only_events_of_that_kind_and_time_have_happened_since(tables):
-    tables.note(5.0, "election")
-    asked = [("election", 5.0), ("election", 5.1), ("leader", 0.0)]
-    assert [tables.happened_since(*arguments) for arguments in asked] == [True, False, False]
+def test_only_events_of_that_kind_and_time_are_recent(tables):
+    for at, subject in [(10.0, "old"), (95.0, "recent"), (200.0, "by a fast clock")]:
+        tables.note(at, "stranger", subject=subject)
+    tables.note(95.0, "refused", subject="other kind")
+    assert tables.subjects_around(100.0, 30.0, "stranger") == ["recent"]
 
 
 def test_latest_event_is_the_newest_of_the_given_kinds(tables):
