@@ -6,7 +6,7 @@ This builds on `explain`, but does not guess what only the visitor's own request
 from __future__ import annotations
 
 import logging
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from dataclasses import replace
 from functools import cached_property
 from typing import Any
@@ -15,6 +15,7 @@ from django.utils.translation import gettext as _
 
 from ..schema import Conditional
 from ..schema.conditions import Condition
+from .attributes import NoValueError, ProjectAttributes
 from .explanation import Explanation, Verdict, explain, with_visible_lists
 from .visitors import Visitor
 
@@ -42,13 +43,15 @@ class AbsentVisitor(Visitor):
             try:
                 return super().attribute(name)
             except Exception as error:
-                if error not in self._errors.values():
-                    logger.exception("The attribute %s cannot be found for this visitor", name)
-                self._errors[name] = error
+                cause = error.cause if isinstance(error, NoValueError) else error
+                if cause not in self._errors.values():
+                    text = "The attribute %s cannot be found for this visitor"
+                    logger.error(text, name, exc_info=cause)  # noqa: TRY400 - not our wrapper
+                self._errors[name] = cause
         self.has_failed = True
         return None
 
-    def _project_attributes(self) -> Mapping[str, Any]:
+    def _project_attributes(self) -> ProjectAttributes:
         if self._context_error is not None:
             raise self._context_error
         try:

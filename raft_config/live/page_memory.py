@@ -57,7 +57,6 @@ class Search:
     """The visitor's digests that led away from the first page, in order."""
     edition: object = None
     """The edition of the settings from which those digests were made."""
-    had_outage: bool = False
     is_misled: bool = False
     """Whether an error gave the view another value than the one in the copy's key."""
 

@@ -10,11 +10,11 @@ from __future__ import annotations
 from contextlib import AbstractContextManager
 from typing import Any, Final
 
-from ..compat import authenticate, is_api_request
+from ..compat import authenticate, is_api_request, is_refusal_by_test
 from ..conf import get_config
+from ..exceptions import UnavailableError
 from ..schema import Conditional
-from ..schema.conditions.conditional import SHARE, WAFFLE_COOKIE
-from .attributes import ATTRIBUTES
+from .attributes import own_attributes
 from .visitors import (
     Everybody,
     NestedVisitor,
@@ -85,7 +85,21 @@ def value_for_visitor(name: str, conditional: Conditional) -> Any:
     visitor = current_visitor.get()
     if visitor is None:
         return value_without_visitor(name, conditional)
-    return visitor.value_of(name, conditional)
+    try:
+        return visitor.value_of(name, conditional)
+    except UnavailableError as error:
+        return value_for_unknown_visitor(conditional, error)
+
+
+def value_for_unknown_visitor(conditional: Conditional, error: UnavailableError) -> Any:
+    """Raise the error, unless the caller has to work with the base value: see `missing_values`."""
+    from .missing_values import refuse_read  # noqa: PLC0415 - a healthy process never needs it
+
+    cause = error.__cause__
+    is_test_without_database = isinstance(cause, Exception) and is_refusal_by_test(cause)
+    if not is_test_without_database:
+        refuse_read(error)
+    return conditional.value
 
 
 def value_without_visitor(name: str, conditional: Conditional) -> Any:
@@ -105,7 +119,5 @@ def value_without_visitor(name: str, conditional: Conditional) -> Any:
 
 def _request_only_attributes(conditional: Conditional) -> frozenset[str]:
     """Return the tested attributes that need a request: the site, and those from CONTEXT."""
-    tested = conditional.attributes
-    if get_config().context is None:
-        return tested & {"site"}
-    return (tested & {"site"}) | (tested - {*ATTRIBUTES, SHARE, WAFFLE_COOKIE})
+    site = conditional.attributes & {"site"}
+    return site if get_config().context is None else site | own_attributes(conditional)

@@ -23,7 +23,7 @@ from ...conf.loader import site_languages
 from ...exceptions import RaftConfigError
 from ...history.timeline_text import PLAIN, Wording
 from ...live.attribute_checks import attribute_names
-from ...live.attributes import ATTRIBUTES, user_model
+from ...live.attributes import ATTRIBUTES, own_attributes, user_model
 from ...live.cache import latest
 from ...live.segment_uses import is_visible
 from ...live.visible_accounts import accounts_for
@@ -31,7 +31,7 @@ from ...live.visitors import is_node_built_in
 from ...node.node import get_node
 from ...schema import Conditional, SchemaError, declared, shorten
 from ...schema.conditions import Clause
-from ...schema.conditions.conditional import EXACT, FLAGS, NODE, SHARE, WAFFLE_COOKIE
+from ...schema.conditions.conditional import EXACT, FLAGS, NODE
 from ...schema.conditions.localized import LABELS
 from ...schema.conditions.mistakes import guess_intended_condition, is_pattern
 from ...schema.conditions.operators import (
@@ -132,7 +132,7 @@ def warnings_about(value: Any, reader: Any = None, wording: Wording = PLAIN) -> 
 
 def _new_attribute_warnings(value: Conditional) -> Iterator[str]:
     """If only a real request has the attributes, warn of each name that no stored rule uses yet."""
-    own = value.attributes - {*ATTRIBUTES, SHARE, WAFFLE_COOKIE}
+    own = own_attributes(value)
     if not (own and wants_hints()):
         return
     in_use = _attributes_in_use()

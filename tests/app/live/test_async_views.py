@@ -19,6 +19,7 @@ from django.utils.functional import SimpleLazyObject
 
 from raft_config import Conditional, Setting, compat, config
 from raft_config.conf.problem_log import OngoingProblems
+from raft_config.exceptions import UnavailableError
 from raft_config.live import hand_over
 from raft_config.middleware import settings_for_visitor
 from raft_config.testing import override_config
@@ -68,6 +69,11 @@ def under_asgi(application, request):
 
 async def read(_request):
     return config.BETA
+
+
+async def read_or_none(request):
+    with suppress(UnavailableError):
+        return await read(request)
 
 
 @pytest.fixture
@@ -330,9 +336,9 @@ def test_hanging_lookups_get_the_full_time_once_in_a_request(give_flag, serve, m
     has_read = threading.Event()
 
     async def view(request):
-        first = config.BETA
+        first = await read_or_none(request)
         request.step = 2
-        second = config.BETA
+        second = await read_or_none(request)
         has_read.set()
         return first, second
 
@@ -340,7 +346,7 @@ def test_hanging_lookups_get_the_full_time_once_in_a_request(give_flag, serve, m
     monkeypatch.setattr(hand_over, "LOOKUP_SECONDS", 0.02)
     monkeypatch.setattr(hand_over, "AFTER_TIMEOUT_SECONDS", 0.001)
     give_flag("paid", CONTEXT=lambda _: {"paid": has_read.wait(PATIENCE_SECONDS)})
-    assert serve(view) == (False, False)
+    assert serve(view) == (None, None)
     assert "more than 0.02 s" in caplog.text
     assert "more than 0.001 s" in caplog.text
 
@@ -389,8 +395,8 @@ def test_context_may_use_the_event_loop(give_flag, serve, server, plan):
     assert serve(view, server=server) == (True, "pro")
 
 
-@pytest.mark.parametrize("error", [AttributeError, RuntimeError])
-def test_context_that_fails_for_another_reason_is_not_called_again(give_flag, serve, error):
+@pytest.mark.parametrize(("error", "value"), [(AttributeError, False), (RuntimeError, None)])
+def test_context_that_fails_for_another_reason_is_not_called_again(give_flag, serve, error, value):
     calls = []
 
     def context(request):
@@ -398,7 +404,7 @@ def test_context_that_fails_for_another_reason_is_not_called_again(give_flag, se
         raise error
 
     give_flag("paid", CONTEXT=context)
-    assert (serve(), calls) == (False, ["/"])
+    assert (serve(read_or_none), calls) == (value, ["/"])
 
 
 def test_view_sees_the_context_variables_that_context_has_set(give_flag, serve):

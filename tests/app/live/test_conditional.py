@@ -19,7 +19,7 @@ from django.utils.functional import SimpleLazyObject
 
 from raft_config import Conditional, config, history
 from raft_config.conf import get_config
-from raft_config.exceptions import InvalidImportError
+from raft_config.exceptions import InvalidImportError, UnavailableError
 from raft_config.exchange import import_export
 from raft_config.live.visitors import VISITOR_COOKIE
 from raft_config.middleware import settings_for_visitor
@@ -178,7 +178,8 @@ def test_query_of_an_async_view_reports_its_own_error_and_not_a_timeout(caplog):
     async def view():
         return config.context(slow=lambda: next(iter(Group.objects.filter(pk=0)))).CHECKOUT
 
-    assert asyncio.run(view()) is False
+    with pytest.raises(UnavailableError):
+        asyncio.run(view())
     assert "TimeoutError" not in caplog.text
     assert "StopIteration" in caplog.text
 

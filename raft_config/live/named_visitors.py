@@ -1,0 +1,126 @@
+"""The visitor of `config.context(user=..., plan=...)`, whom the caller has described.
+
+Without a request, CONTEXT cannot be called. If its attributes counted as None, `plan is not free`
+would hold for a free user. So a read raises if one that the caller has left out could change the
+value. The built-in attributes never raise: a user who is given only by name is not staff.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Mapping
+from functools import cache
+from typing import Any
+
+from django.http import HttpRequest
+
+from ..compat import is_user_of
+from ..conf import get_config
+from ..schema import Conditional
+from ..schema.conditions.conditional import ALL, SHARE, WAFFLE_COOKIE, Condition
+from ..schema.sameness import is_same
+from .attributes import NoValueError, case_skipping_missing
+from .visitors import NestedVisitor, Visitor, current_visitor, dummy_request, examples_from
+
+
+def named_visitor(request: HttpRequest | None, known: Mapping[str, Any]) -> Visitor:
+    """Return the visitor for the arguments of `config.context`. Raises TypeError."""
+    around = current_visitor.get()
+    served = None if around is None else around.served()
+    user = known.get("user")
+    if request is not None:
+        visitor = Visitor(request, **known)
+    elif served and user is not None and (user is served.user or is_user_of(served.request, user)):
+        visitor = UserOfRequest(served.request, **known)
+    else:
+        visitor = VisitorWithoutRequest(None, **known)
+    if isinstance(around, NestedVisitor):
+        is_same_user = around.user is not None and visitor.user is around.user
+        if is_same_user:
+            visitor.continue_from(around)
+    return visitor
+
+
+class UserOfRequest(Visitor):
+    """`user=request.user`. The request gives its attributes, but puts no guest into a share.
+
+    It must be that very object. An eager task that loads the user again then fails as in a worker.
+    """
+
+    @property
+    def _cookies(self) -> None:
+        return None
+
+    @property
+    def is_only_a_user(self) -> bool:
+        return not self._known
+
+    def takes_from(self, request: HttpRequest | None, attributes: frozenset[str]) -> bool:
+        needs_cookies = SHARE in attributes or WAFFLE_COOKIE in attributes
+        return not needs_cookies and super().takes_from(request, attributes)
+
+
+class VisitorWithoutRequest(Visitor):
+    """The user or the tenant of a task, or somebody other than the visitor of the request."""
+
+    def needed_attributes(
+        self, reader: Visitor, conditional: Conditional, salt: str
+    ) -> Collection[str]:
+        unknown = self._left_out(reader.absent_attributes(conditional))
+        return _deciding_attributes(conditional, reader, salt, unknown) if unknown else ()
+
+    def _left_out(self, absent: frozenset[str]) -> frozenset[str]:
+        """Those of the absent attributes that this visitor may have on a page."""
+        config = get_config()
+        if config.user_context is None:
+            return absent if config.context else frozenset()
+        if not absent or self.is_given("user"):  # USER_CONTEXT cannot be called with a name
+            return absent
+        # A guest has no attributes of USER_CONTEXT on a page either.
+        names = _names_from(config.context)
+        return absent if names is None else absent.intersection(names)
+
+
+def _deciding_attributes(
+    conditional: Conditional, visitor: Visitor, salt: str, unknown: frozenset[str]
+) -> set[str]:
+    """Those of the unknown attributes whose value could change what the visitor gets."""
+    # A plain `Conditional`, so that no roll-out counts this as a read.
+    others = Conditional(conditional.value).with_rules(conditional.skipping(unknown).rules)
+    deciding, usual = case_skipping_missing(others, visitor, salt)
+    needed: set[str] = set()
+    share_ends: defaultdict[str, float] = defaultdict(float)  # if all shares so far count
+    for text, condition, value in conditional.rules:
+        if text == deciding:
+            break
+        share_ends[condition.share_of] += condition.share or 0
+        # A share matters even with the usual value, because it moves the shares after it.
+        is_harmless = condition.share is None and is_same(value, usual)
+        if is_harmless or condition.attributes.isdisjoint(unknown):
+            continue
+        if _may_hold(condition, visitor, salt, unknown, share_ends[condition.share_of]):
+            needed |= condition.attributes & unknown
+    return needed
+
+
+def _may_hold(
+    condition: Condition, visitor: Visitor, salt: str, unknown: frozenset[str], end: float
+) -> bool:
+    """Whether the known attributes leave the condition open. Its share ends at `end` at most."""
+    clauses = (clause for clause in condition.comparisons if clause.attribute not in unknown)
+    try:
+        if not all(clause.holds(visitor) for clause in clauses):
+            return False
+        if condition.share is None or condition.share_of in unknown:
+            return True
+        is_for_all = condition.share == ALL and not condition.share_of
+        return is_for_all or condition.visitor_position(visitor, salt) < end
+    except NoValueError:
+        return False
+
+
+@cache
+def _names_from(context: object) -> frozenset[str] | None:
+    """The names of CONTEXT's attributes; None if only a real request could tell."""
+    examples = examples_from(context, "CONTEXT", dummy_request())
+    return None if examples is None else frozenset(examples)
