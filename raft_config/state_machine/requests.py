@@ -100,6 +100,8 @@ class ChangeRequest:
     @property
     def switch(self) -> Mapping[str, bool]:
         """The settings that the request switches off (True) or resumes (False)."""
+        if '"switch"' not in self.encoded_command:  # a write asks this of every open request
+            return {}
         command = self.command
         return command.switch if isinstance(command, Command) else {}
 

@@ -28,9 +28,11 @@ def find_equal_request(filing: FileRequest) -> int | None:
     new = ChangeRequest(0, filing.texts, filing.encoded_command, filing.deadline, filing.note)
     command = _comparable_command(new)
     open_requests = [row for row in pending() if isinstance(row, ChangeRequest)]
+    names = records.under_present_names(new.texts).keys()
+    candidates = [request for request in open_requests if request.texts.keys() == names]
     equal = [
         request
-        for request in open_requests
+        for request in candidates
         if _comparable_command(request) == command and is_author(filing.note.user, request)
     ]
     for number, reason in outdated_among(equal).items():
