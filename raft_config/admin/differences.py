@@ -2,18 +2,35 @@
 
 from __future__ import annotations
 
+from itertools import pairwise
 from typing import Final
 
 from django.utils.html import conditional_escape, format_html
 from django.utils.safestring import SafeString
 from django.utils.translation import gettext as _
+from django.utils.translation import ngettext
 
 from ..history.change_summary import Style
 from ..schema.differences import MARKS, NEW, OLD, SAME, Part, shortened
 
+MAX_DIFFERENCES: Final = 20
+
 ARROW: Final = (
     '<span class="raft-arrow" aria-hidden="true">→</span><span class="visually-hidden">{}</span>'
 )
+
+
+def first_differences(parts: list[Part]) -> list[Part]:
+    """The parts for a row of a list, `shortened`. All keys of a large dict may have changed."""
+    ends = []
+    for place, (part, following) in enumerate(pairwise([*parts, Part(SAME, "")]), start=1):
+        if part.kind != SAME and following.kind == SAME:
+            ends.append(place)
+    more = len(ends) - MAX_DIFFERENCES
+    if more <= 0:
+        return list(shortened(parts))
+    rest = ngettext("and %(more)s more", "and %(more)s more", more) % {"more": more}
+    return [*shortened(parts[: ends[MAX_DIFFERENCES - 1]]), Part(SAME, f" … {rest}")]
 
 
 def inline_difference(parts: list[Part]) -> str:
@@ -47,7 +64,7 @@ class HtmlStyle(Style):
 
     def by_word(self, parts: list[Part]) -> str:
         marked = ""
-        for part in shortened(parts):
+        for part in first_differences(parts):
             marked += part.html
             if part.kind == OLD:
                 marked += " "

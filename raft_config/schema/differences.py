@@ -112,7 +112,8 @@ def _by_key(old: dict[str, Any], new: dict[str, Any], prefix: str = "") -> Itera
         separator = "\n"
     for key in dict.fromkeys([*old, *new]):
         before, after = old.get(key), new.get(key)
-        if key in old and key in new and is_same(before, after):
+        is_equal = key in old and key in new and before == after  # first, for speed
+        if is_equal and is_same(before, after):
             continue
         yield Part(SAME, separator)
         separator = "\n"

@@ -7,7 +7,7 @@ from unittest import mock
 from raft_config import Setting, config
 from raft_config.schema import strict_json
 
-from .conftest import EDIT, changed
+from .conftest import EDIT, HISTORY, changed, markup_of, text_of
 
 PRICES = {f"article {number}": number for number in range(1000)}
 
@@ -32,3 +32,14 @@ def test_each_caller_gets_its_own_copy():
     text = json.dumps({"prices": PRICES})
     strict_json.parse_json(text)["prices"].clear()
     assert strict_json.parse_json(text) == {"prices": PRICES}
+
+
+def test_history_shows_the_first_changed_keys_and_their_number(editor, update_raft_config):
+    update_raft_config(SETTINGS={"PRICES": Setting({"article": 1})})
+    config.set("PRICES", PRICES)
+    index = config.set("PRICES", {name: price + 1 for name, price in PRICES.items()})
+    for url in (f"{EDIT}?name=PRICES", HISTORY):
+        page = editor.get(url)
+        assert markup_of(page).count("<del>") <= 21  # one more for the change that set it first
+        assert "article 19: 19 20 … and 980 more" in text_of(page)
+    assert markup_of(editor.get(f"{HISTORY}{index}/revert/")).count("<del>") == len(PRICES)
