@@ -14,6 +14,7 @@ from ..approvals import requests
 from ..history import records
 from ..history.comparison import past_side_of
 from ..history.forecast import forecast
+from ..history.temporary_values import end_times
 from ..live.setting_state import state_in
 from ..node.node import get_node
 from ..schema import labels_of
@@ -64,11 +65,6 @@ class ChangeRow:
     """Whether the user can revert its values, or restore the scheduled change that it replaced."""
     starts_rollout: bool = False
     """Whether it is a scheduled roll-out, which cannot be edited."""
-
-    def until(self, end: datetime | None) -> ChangeRow:
-        """Return a copy of the row with this end time; None means that it is permanent."""
-        steps = [replace(step, is_temporary=bool(end)) for step in self.steps]
-        return replace(self, steps=steps, ends_at=end)
 
     @property
     def is_over(self) -> bool:
@@ -144,12 +140,11 @@ def request_rows(
         )
 
 
-def applied_rows(
-    history: Iterable[records.Change], user: Any, plans: Iterable[Plan]
-) -> Iterator[ChangeRow]:
-    """One row per log entry in `history`. `plans` holds what those entries scheduled."""
+def applied_rows(history: Sequence[records.Change], user: Any) -> Iterator[ChangeRow]:
+    """One row per log entry in `history`."""
     changeable = permissions.changeable(user)
-    too_late = {plan.index for plan in plans if is_too_late_to_undo(plan)}
+    plans = {plan.index: plan for plan in records.plans_at({change.index for change in history})}
+    ends = dict(zip(history, end_times(history, plans.values()), strict=True))
     # The old value of one row is the new value of the next, and a long list is slow to decode.
     style = HtmlStyle(read_side=lru_cache(maxsize=3)(past_side_of))
     for index, group in groupby(history, key=lambda change: change.index):
@@ -157,25 +152,30 @@ def applied_rows(
         may_change = any(change.name in changeable for change in changes)
         # Undoing the end of a temporary value would make that value permanent.
         is_end = changes[0].origin == Origin.EXPIRY
-        steps = [step_of(change.name, change.old, change.new) for change in changes[:MAX_STEPS]]
+        times = {ends[change] for change in changes}
+        steps = []
+        for change in changes[:MAX_STEPS]:
+            step = step_of(change.name, change.old, change.new)
+            step = replace(step, style=style, is_expiry=is_end, is_temporary=bool(ends[change]))
+            if len(times) > 1:
+                step = replace(step, own_end=with_weekday(moment(ends[change])))
+            steps.append(step)
         yield ChangeRow(
             kind="made",
             index=index,
             author=author_of_change(changes[0]),
-            steps=[replace(step, style=style, is_expiry=is_end) for step in steps],
+            steps=steps,
             may_change=may_change,
+            ends_at=moment(ends[changes[0]]) if len(times) == 1 else None,
             more=len(changes[MAX_STEPS:]),
-            can_undo=may_change and not is_end and index not in too_late,
+            can_undo=may_change and not is_end and not _is_too_late(plans.get(index), times),
         )
 
 
-def end_times(plans: Iterable[Plan]) -> dict[int, datetime | None]:
-    """Map the index of each entry that set a temporary value at once to its end time."""
-    ends = {}
-    for plan in plans:
-        if not (plan.is_cancelled or plan.apply_at):
-            ends[plan.index] = moment(plan.expires_at)
-    return ends
+def _is_too_late(plan: Plan | None, ends: Collection[float | None]) -> bool:
+    """An entry can be undone until the last of its values has expired."""
+    last_end = None if None in ends else max(filter(None, ends))
+    return plan is not None and is_too_late_to_undo(replace(plan, expires_at=last_end))
 
 
 def scheduling_rows(plans: Iterable[Plan], user: Any) -> Iterator[ChangeRow]:

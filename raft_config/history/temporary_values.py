@@ -6,8 +6,8 @@ wrote no `Plan` when a scheduled temporary value started; see `_started_schedule
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping
-from typing import Final
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from typing import Final, NamedTuple
 
 from ..live.setting_state import SettingState, before_and_after, state_in
 from ..models import AnsweredRequest, PlanRecord
@@ -66,15 +66,45 @@ def find_end_id(change: Record) -> int:
     plan = plan_at(change.index)
     if plan is None:
         return change.index if scheduled_end_times([change]) else 0
+    end = _end_in(plan, change)
+    return end.schedule_id if end else 0
+
+
+def end_times(changes: Sequence[Record], plans: Iterable[Plan]) -> list[float | None]:
+    """When the value of each change was due to end. `plans` are the records of their entries.
+
+    One entry can have several ends, and permanent values too: an undo gives each value its own.
+    """
+    by_index = {plan.index: plan for plan in plans}
+    unrecorded = scheduled_end_times(change for change in changes if change.index not in by_index)
+    times = []
+    for change in changes:
+        plan = by_index.get(change.index)
+        end = _end_in(plan, change) if plan else None
+        times.append(end.at if end else unrecorded.get(change.index))
+    return times
+
+
+class _End(NamedTuple):
+    schedule_id: int
+    at: float
+
+
+def _end_in(plan: Plan, change: Record) -> _End | None:
+    """The end that the entry of `plan` gave to the value of `change`."""
     if plan.is_cancelled or plan.expires_at is None:
-        return 0
+        return None
     name = present_name(change.name)
-    if name in plan.values:
-        return plan.schedule_id
-    for row in plan.replaced:
-        if is_end(row) and name in row.values:
-            return row.schedule_id
-    return 0
+    if name in under_present_names(plan.values):
+        return _End(plan.schedule_id, plan.expires_at)
+    # `replaced` has the other ends that apply again. After an early end it also has the end that
+    # was removed, which restores the very value that the change has set.
+    new = state_in(name, change.new)
+    for row in filter(is_end, plan.replaced):
+        restored = under_present_names(row.values)
+        if name in restored and not state_in(name, restored[name]).has_value_of(new):
+            return _End(row.schedule_id, row.apply_at)
+    return None
 
 
 def replaces_temporary_value(change: Record) -> bool:

@@ -23,7 +23,7 @@ from ..conf.site import admin_path, guessed_url
 from ..exceptions import HistoryUnavailableError, noop
 from ..history import records as history
 from ..history.comments import comment_in_words
-from ..history.temporary_values import scheduled_end_times
+from ..history.temporary_values import end_times
 from ..history.timeline_text import Wording
 from ..live.setting_state import state_in
 from ..models import Change, PlanRecord
@@ -99,6 +99,8 @@ class Message:
     changes: Mapping[str, Texts] = field(default_factory=dict)
     apply_at: float | None = None
     expires_at: float | None = None
+    ends: Mapping[str, float | None] = field(default_factory=dict)
+    """When each changed value ends. `expires_at` is set only if that is the same for all."""
     request: ChangeRequest | None = None
     present: Mapping[str, str | None] = field(default_factory=dict)
     """The encoded values at the time of the entry, for the settings whose change is pending."""
@@ -138,19 +140,23 @@ class Message:
         """The text with at most `count` settings, and values cut to `width` characters."""
         lines = [shorten(self.subject, 4 * width)]
         for name, texts in [*self.changes.items()][:count]:
+            end = self.ends.get(name)
             if len(texts) > 1:
                 value = changed_value(
                     name,
                     texts[0],
                     texts[1],
                     width,
-                    is_temporary=bool(self.expires_at),
+                    is_temporary=bool(self.expires_at or end),
                     is_expiry=self.note.origin == Origin.EXPIRY,
                 )
             elif texts:
                 value = coming_value(name, self.present.get(name), texts[0], width)
             else:
                 continue
+            if end and not self.expires_at:
+                ending = _("Ends: %s") % _local_time(end)
+                value = f"{value} ({ending})"
             lines.append(f"{shorten(label_of(name), width)}: {value}")
         # Skip the consequences of the whole change: the title and the facts below cover them.
         consequence_lines = []
@@ -348,9 +354,11 @@ def _build_message(records: Sequence[Record], plan: Plan | None) -> Message:
     if request:
         return _request_message(request, event.index, changes, plan)
     if plan is None or changes:
-        expires_at = plan.expires_at if plan else scheduled_end_times(records).get(event.index)
+        times = end_times(records, [plan] if plan else [])
+        ends = {present_name(record.name): at for record, at in zip(records, times, strict=True)}
+        shared_end = times[0] if len(set(times)) == 1 else None
         kind = _change_type(changes, event.note)
-        return Message(kind, event.index, event.note, changes, expires_at=expires_at)
+        return Message(kind, event.index, event.note, changes, expires_at=shared_end, ends=ends)
     return _schedule_message(plan)
 
 

@@ -28,7 +28,8 @@ from raft_config.writing.sending import delivery
 
 from ...support.html_forms import read_form
 from ...support.single_node import shorten_history
-from .conftest import DIFF, HISTORY, TIME, markup_of, text_of
+from ..cli.conftest import run
+from .conftest import DIFF, HISTORY, LIST, TIME, markup_of, text_of
 
 
 def revert(index):
@@ -37,6 +38,36 @@ def revert(index):
 
 def restore(index):
     return f"{HISTORY}{index}/restore/"
+
+
+def newest_row(editor):
+    return editor.get(HISTORY).context["entries"][0]
+
+
+def test_undo_that_brings_back_temporary_values_shows_each_with_its_own_end(editor):
+    soon = timezone.now() + timedelta(hours=1)
+    config.set("LIMIT", 20, expires_at=soon)
+    config.set("LOOSE", 2, expires_at=soon + timedelta(days=30))
+    undo = config.revert(config.update({"LIMIT": 30, "LOOSE": 3, "SITE_NAME": "Mill"}))
+
+    row = newest_row(editor)
+    ends = {step.name: step.own_end for step in row.steps}
+    assert (row.ends, ends["SITE_NAME"], len(set(ends.values()))) == ("", "", 3)
+    for name, end in ends.items():
+        assert editor.get(f"{LIST}edit/?name={name}").context["changes"][0].ends == end
+        assert end in editor.text(f"{HISTORY}?name={name}")
+    assert ends["LOOSE"] in editor.text(HISTORY)
+    with time_machine.travel(soon + timedelta(hours=1)):
+        assert revert(undo) in markup_of(editor.get(HISTORY))
+
+
+def test_early_end_shows_an_end_only_for_the_value_that_is_temporary_again(editor):
+    soon = timezone.now() + timedelta(hours=1)
+    config.set("LOOSE", 2)
+    config.set("LIMIT", 20, expires_at=soon + timedelta(days=1))
+    index = config.update({"LIMIT": 30, "LOOSE": 3}, expires_at=soon)
+    run("end", index)
+    assert [bool(step.own_end) for step in newest_row(editor).steps] == [True, False]
 
 
 def entries(browser, query=""):
