@@ -10,14 +10,9 @@ from dataclasses import asdict, dataclass
 
 from ..models import MAX_COMMENT_CHARACTERS, MAX_NAME_CHARACTERS, Event, Sample
 from .durability import relaxed_transaction
-from .queries import insert_if_missing, name_of, select
+from .queries import insert_if_missing
 
 KEPT_EVENTS = 500
-
-_LAST_COMPARISON = f"""
-    SELECT "kind", "subject" FROM {name_of(Event)} WHERE "kind" IN ('disagreement', 'agreement')
-    ORDER BY "id" DESC LIMIT 1
-"""  # noqa: S608 - our own name
 
 SAMPLE_SECONDS = 10.0
 SAMPLES = 360
@@ -112,11 +107,8 @@ class JournalTables:
 
     def disagreement(self) -> str:
         """The node whose values differed in the last comparison; "" if there is none."""
-        rows = select(self.alias, _LAST_COMPARISON)
-        if not rows:
-            return ""
-        kind, subject = rows[0]
-        return str(subject) if kind == "disagreement" else ""
+        event = self.latest_event("disagreement", "agreement")
+        return event.subject if event and event.kind == "disagreement" else ""
 
     def samples(self, now: float) -> list[Sample]:
         """The samples of the last hour, the oldest first."""

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from typing import TypeVar
 
 from django.db.models import QuerySet
 
@@ -27,7 +26,6 @@ from .vendors import Row
 STORED_CHUNK_BYTES = 256 * 1024
 """The size of each row of a snapshot that this node stores."""
 
-Result = TypeVar("Result")
 
 COLUMNS = ("index", "term", "command", "configuration")
 ENTRIES = Table(LogEntry, *COLUMNS)
@@ -70,7 +68,7 @@ class DatabaseLog(LogView):
         if self._base is not None:
             return self._base
         row = Node.objects.using(self.alias).filter(pk=NODE_ROW)
-        return _first_row(row.values_list("base_index", "base_term")) or (0, 0)
+        return row.values_list("base_index", "base_term").first() or (0, 0)
 
     def term_at(self, index: int) -> int | None:
         if self._base is None or index > self._base[0]:
@@ -101,11 +99,11 @@ class DatabaseLog(LogView):
 
     def floor_of_term(self, index: int, term: int) -> tuple[int, int]:
         rows = self._entries().filter(index__lte=index, term__lte=term).order_by("-index")
-        return _first_row(rows.values_list("index", "term")) or self.base
+        return rows.values_list("index", "term").first() or self.base
 
     @property
     def snapshot(self) -> SnapshotMeta | None:
-        row = _first_row(Snapshot.objects.using(self.alias).filter(pk=NODE_ROW))
+        row = Snapshot.objects.using(self.alias).filter(pk=NODE_ROW).first()
         if row is None:
             return None
         return SnapshotMeta(
@@ -205,15 +203,6 @@ def read_chunks(
     data = b"".join(bytes(chunk) for _, chunk in chunks)
     skipped = offset - chunks[0][0] if chunks else 0
     return data[skipped : skipped + max_bytes]
-
-
-def _first_row(
-    rows: QuerySet[LogEntry, Result] | QuerySet[Node, Result] | QuerySet[Snapshot, Result],
-) -> Result | None:
-    """The first row of the query; None if there is none."""
-    for row in rows[:1]:
-        return row
-    return None
 
 
 def _entry(index: int, term: int, command: bytes | memoryview, configuration: str) -> Entry:

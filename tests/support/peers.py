@@ -11,7 +11,7 @@ from dataclasses import replace
 from django.db import connections
 
 from raft_config import __version__
-from raft_config.cluster import own_declarations
+from raft_config.cluster.report.declarations import own_declarations
 from raft_config.conf import get_config
 from raft_config.conf.peers import generation_of
 from raft_config.core import messages

@@ -22,8 +22,10 @@ from django.utils.functional import Promise
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_lazy
 
-from ... import cluster, permissions
-from ...cluster import Operation
+from ... import permissions
+from ...cluster.operate import operations
+from ...cluster.operate.executor import note_event
+from ...cluster.operate.plans import Operation
 from ...conf.translation import localized_message
 from ...exceptions import InvalidCommandError, MembershipError, RaftConfigError
 from ...node.node import get_node
@@ -127,7 +129,7 @@ def operate(page: PageAdmin, action: OperationLabels, request: HttpRequest) -> H
     if not is_complete:
         return show(plan=None)
     try:
-        plan = cluster.plan(operation)
+        plan = operations.plan(operation)
     except (RaftConfigError, DatabaseFailure) as error:
         return show(problem=_operation_problem(error, is_preview=True))
     fingerprint = fingerprint_of(plan.text)
@@ -146,12 +148,12 @@ def operate(page: PageAdmin, action: OperationLabels, request: HttpRequest) -> H
 
 def _perform(operation: Operation) -> None:
     try:
-        result = cluster.perform(operation)
+        result = operations.perform(operation)
         _audit(operation, result.text)
     except (RaftConfigError, DatabaseFailure) as error:
         text = _("Failed: %s") % error
         _audit(operation, text)
-        cluster.note_event(get_node(), operation, text)
+        note_event(get_node(), operation, text)
         raise
 
 

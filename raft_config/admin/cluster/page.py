@@ -31,7 +31,6 @@ from ..problems import PageError, PageProblem
 from ..times import moment
 from . import charts, event_text, headlines
 from .node_rows import node_rows
-from .operations import ACTIONS, operate
 
 
 def _overview(*, may_write: bool) -> overview.ClusterOverview:
@@ -56,6 +55,8 @@ class ClusterPages(PageAdmin):
 
     @accepts_continuation
     def operate(self, request: HttpRequest, action: str) -> HttpResponseBase:
+        from .operations import ACTIONS, operate  # noqa: PLC0415 - it imports `requests`
+
         return operate(self, ACTIONS[action], request)
 
     def live_fragment(self, request: HttpRequest) -> HttpResponseBase:

@@ -22,7 +22,7 @@ from ...live.segment_uses import SegmentUse, dependents, list_problems, same_for
 from ...live.setting_state import SettingState, is_take_back
 from ...rollouts.dismissals import TAKE_BACK_SECONDS, is_dismissed
 from ...rollouts.progress import RolloutStatus, status
-from ...schema import Conditional, Setting, display, display_text, for_everybody, label_of, shorten
+from ...schema import Conditional, Setting, display, display_text, label_of, shorten
 from ...schema.conditions.phrases import phrase
 from ...schema.formatting import counted
 from ...schema.list_changes import ListChange
@@ -127,11 +127,6 @@ class SettingDetails:
     def value(self) -> str:
         """The value for visitors who match no condition, while the setting is not switched off."""
         return value_display(self.setting, present_value(self.setting, self.state))
-
-    @property
-    def meanwhile(self) -> str:
-        """What everybody gets while the setting is switched off."""
-        return display(self.setting, for_everybody(self.state.in_force))
 
     @property
     def default(self) -> str:

@@ -12,7 +12,7 @@ from ...conf import ETCD
 from ...core.effects import Refused, error_for
 from ...core.events import Drain, TransferLeadership
 from ...core.state import Leader
-from ...exceptions import UnavailableError, noop
+from ...exceptions import MembershipError, ProposalError, UnavailableError, noop
 from ...node.node import Node
 from ...node.runtime import CANNOT_TAKE_PART
 from ...storage.local.version_file import version_file_of
@@ -42,8 +42,8 @@ _leaderless_since: WeakKeyDictionary[Node, tuple[int, float]] = WeakKeyDictionar
 """For a drained node without a leader: its last entry's term, and when this process noticed."""
 
 
-def transfer_to(node: Node, target: str) -> None:
-    """Transfer leadership to a voter, and wait until another node leads.
+def transfer_to(node: Node, target: str | None = None) -> None:
+    """Transfer leadership to `target` or the most up-to-date voter; wait until another node leads.
 
     Raises MembershipError or UnavailableError if this node remains the leader.
     """
@@ -51,10 +51,6 @@ def transfer_to(node: Node, target: str) -> None:
     for effect in effects:
         if isinstance(effect, Refused):
             raise error_for(effect, node.state.current_term)
-    _wait_for_new_leader(node, target)
-
-
-def _wait_for_new_leader(node: Node, target: str) -> None:
     # The core abandons a transfer after one election timeout. Allow extra time for the new leader
     # to contact this node.
     deadline = time.monotonic() + 3 * node.config.timing.election_timeout_seconds
@@ -69,25 +65,9 @@ def _wait_for_new_leader(node: Node, target: str) -> None:
     if node.state.is_leader:
         raise UnavailableError(
             noop("Node %(target)s did not take over, so node %(node)s remains the leader."),
-            target=target,
+            target=target or "with the most complete log",
             node=node.node_id,
         )
-
-
-def transfer_leadership(node: Node) -> bool:
-    """If this node leads, transfer to the most up-to-date voter; return whether that worked."""
-    if not node.state.is_leader:
-        return False
-    _, effects = node.process(TransferLeadership())
-    refused = any(isinstance(effect, Refused) for effect in effects)
-    if refused:
-        return False
-    try:
-        _wait_for_new_leader(node, "with the most complete log")
-    except UnavailableError as error:
-        logger.warning("%s", error)
-        return False
-    return True
 
 
 def prepare_to_stop(node: Node) -> None:
@@ -101,8 +81,10 @@ def prepare_to_stop(node: Node) -> None:
         if state.is_only_voter or state.drained:
             return
         if state.is_leader:
-            is_transferred = transfer_leadership(node)
-            if not is_transferred:
+            try:
+                transfer_to(node)
+            except (MembershipError, ProposalError) as error:
+                logger.warning("%s", error)
                 return
         node.process(Drain(drained=True))
         node.journal.note(STOPPED, subject=_DRIVER_ID)

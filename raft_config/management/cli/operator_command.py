@@ -17,8 +17,8 @@ from django.core.management.base import CommandError
 from django.utils.translation import gettext as _
 from django.utils.translation import ngettext
 
-from ... import cluster
-from ...cluster import Operation
+from ...cluster.operate import operations
+from ...cluster.operate.plans import Operation
 from ...cluster.report.finding_types import Finding, Level
 from ...exceptions import noop
 from .terminal import Exit, Terminal, prompt
@@ -40,7 +40,7 @@ def operate(terminal: Terminal, options: Namespace, operation: Operation) -> Exi
     """Show what the operation will do, get confirmation, run it, and report."""
     operation = replace(operation, user=login_name())
     force = bool(getattr(options, "force", False))
-    plan = cluster.plan(operation, timeout_seconds=options.timeout)
+    plan = operations.plan(operation, timeout_seconds=options.timeout)
     if plan.refusal and not (force and plan.may_force):
         refused = _("Refused: %s") % plan.refusal
         hint = " " + _("Add --force to do it anyway.") if plan.may_force else ""
@@ -49,7 +49,7 @@ def operate(terminal: Terminal, options: Namespace, operation: Operation) -> Exi
         return terminal.answer({"done": False, "text": plan.text, "index": 0}, [plan.text])
     confirm(plan.text, yes=options.yes)
     terminal.notify(_("Waiting for the cluster ..."))
-    result = cluster.perform(operation, force=force, timeout_seconds=options.timeout)
+    result = operations.perform(operation, force=force, timeout_seconds=options.timeout)
     ending = _("Done (index %d).") % result.index if result.index else _("Done.")
     return terminal.answer(
         {"done": True, "text": result.text, "index": result.index}, [result.text, ending]

@@ -6,7 +6,7 @@ from argparse import ArgumentParser, Namespace
 
 from django.utils.translation import gettext as _
 
-from ...cluster import Operation
+from ...cluster.operate.plans import Operation
 from ...exceptions import noop
 from ...node.node import get_node
 from ..cli.command import TerminalCommand

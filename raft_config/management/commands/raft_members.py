@@ -7,8 +7,8 @@ from typing import Any
 
 from django.utils.translation import gettext as _
 
-from ...cluster import Operation, query_all
-from ...cluster.report.survey import PeerAnswer
+from ...cluster.operate.plans import Operation
+from ...cluster.report.survey import PeerAnswer, query_all
 from ...core.configuration import Member
 from ...exceptions import noop
 from ...node.node import get_node

@@ -13,7 +13,7 @@ from django.db import close_old_connections
 from django.utils.translation import gettext as _
 
 from ...background.driver import drive, drive_or_raise
-from ...cluster import prepare_to_stop, resume
+from ...cluster.operate.leadership import prepare_to_stop, resume
 from ...conf import get_config
 from ...conf.translation import localized_message
 from ...exceptions import CopiedDatabaseError, RolledBackError, noop

@@ -7,11 +7,11 @@ from unittest.mock import Mock
 
 import pytest
 
-from raft_config import cluster
 from raft_config.admin.cluster import charts
 from raft_config.admin.cluster.headlines import with_commands
 from raft_config.admin.cluster.operations import ACTIONS
-from raft_config.cluster import OperationPlan
+from raft_config.cluster.operate import operations
+from raft_config.cluster.operate.plans import OperationPlan
 from raft_config.cluster.report.overview import ClusterOverview
 from raft_config.exceptions import MembershipError, NotLeaderError, UnavailableError
 from raft_config.models import Event, Sample
@@ -46,8 +46,8 @@ def plans(monkeypatch):
             return OperationPlan("The quorum stays: 3 are up.", index=7)
 
     found = Plans()
-    monkeypatch.setattr(cluster, "plan", found.asked)
-    monkeypatch.setattr(cluster, "perform", found.performed)
+    monkeypatch.setattr(operations, "plan", found.asked)
+    monkeypatch.setattr(operations, "perform", found.performed)
     return found
 
 
@@ -171,7 +171,7 @@ def test_what_would_lose_the_quorum_is_refused_and_has_no_button(editor, plans):
 
 
 def test_preview_without_a_leader_reports_no_unknown_outcome(editor, monkeypatch):
-    monkeypatch.setattr("raft_config.cluster.plan", Mock(side_effect=NotLeaderError(None, 3)))
+    monkeypatch.setattr(operations, "plan", Mock(side_effect=NotLeaderError(None, 3)))
     text = text_of(editor.get(f"{CLUSTER}remove/?node_id=b", 503))
     assert "Nothing was changed. No leader is known in term 3." in text
     assert "outcome" not in text

@@ -10,8 +10,8 @@ from django.db import DatabaseError, OperationalError
 
 from raft_config import config
 from raft_config.background.driver import StandbyDriver, drive
-from raft_config.cluster import prepare_to_stop, resume
 from raft_config.cluster.operate import leadership
+from raft_config.cluster.operate.leadership import prepare_to_stop, resume
 from raft_config.cluster.report import status
 from raft_config.core.events import Drain
 from raft_config.core.log import Entry

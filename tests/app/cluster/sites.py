@@ -20,9 +20,11 @@ from django.test import RequestFactory
 from django.urls import resolve
 from urllib3 import HTTPResponse
 
-from raft_config import cluster, health
+from raft_config import health
 from raft_config.cluster.operate import recovery
 from raft_config.cluster.operate.join import Joining
+from raft_config.cluster.operate.operations import perform
+from raft_config.cluster.operate.plans import Operation
 from raft_config.cluster.report import overview, survey
 from raft_config.conf import get_config, loader
 from raft_config.core.events import Receive
@@ -236,7 +238,7 @@ def operate(sites, node_id, *words):
     with sites.on(node_id) as node:
         match words:
             case ("raft_members", "remove" | "promote" as action, member_id):
-                cluster.perform(cluster.Operation(action, member_id))
+                perform(Operation(action, member_id))
             case ("raft_recover", "--join", url):
                 recovery.join_again(node, url)
             case ("raft_recover",):

@@ -8,8 +8,9 @@ from django.db import OperationalError
 
 from raft_config import health, status
 from raft_config.background.driver import drive_or_raise
-from raft_config.cluster import Operation, perform
 from raft_config.cluster.operate.leadership import prepare_to_stop
+from raft_config.cluster.operate.operations import perform
+from raft_config.cluster.operate.plans import Operation
 from raft_config.core import messages
 from raft_config.exceptions import CopiedDatabaseError, PeerRejectedError, PeerUnreachableError
 from raft_config.models import Change

@@ -6,10 +6,11 @@ from dataclasses import replace
 
 import pytest
 
-from raft_config import cluster
 from raft_config.cluster.operate import recovery
 from raft_config.cluster.operate.backup import take_backup
 from raft_config.cluster.operate.join import Joining
+from raft_config.cluster.operate.operations import perform
+from raft_config.cluster.operate.plans import Operation
 from raft_config.cluster.report.finding_types import Level
 from raft_config.core.events import Drain
 from raft_config.core.state import NodeState
@@ -253,7 +254,7 @@ def test_last_node_accepts_changes_after_its_leader_was_removed(sites, is_draine
     with sites.on("a") as node:
         node.process(Drain(drained=is_drained))
     with sites.on("b"):
-        cluster.perform(cluster.Operation("remove", "b"))
+        perform(Operation("remove", "b"))
     sites.stop("b")
     sites.start("a", {})
     assert sites.running["a"].state.leader_id == "b"

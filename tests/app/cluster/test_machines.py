@@ -5,9 +5,9 @@ from dataclasses import asdict, replace
 import pytest
 
 from raft_config import replicate
-from raft_config.cluster import describe
 from raft_config.cluster.report import status
 from raft_config.cluster.report.consistency_check import ConsistencyCheck, compare_hashes
+from raft_config.cluster.report.facts import describe
 from raft_config.cluster.report.survey import query_all
 from raft_config.exceptions import OutcomeUnknownError
 from raft_config.models import MachineDigest

@@ -5,7 +5,9 @@ from unittest.mock import Mock
 
 import pytest
 
-from raft_config.cluster import Operation, perform, plan, prepare_to_stop, resume
+from raft_config.cluster.operate.leadership import prepare_to_stop, resume
+from raft_config.cluster.operate.operations import perform, plan
+from raft_config.cluster.operate.plans import Operation
 from raft_config.core.events import Drain
 from raft_config.exceptions import (
     InvalidCommandError,

@@ -10,8 +10,8 @@ import pytest
 from raft_config import __version__
 from raft_config._time import datetime_at
 from raft_config.admin.cluster import charts, headlines
-from raft_config.cluster import Facts
 from raft_config.cluster.report import overview, status, survey
+from raft_config.cluster.report.facts import Facts
 from raft_config.cluster.report.observation import observe
 from raft_config.cluster.report.overview import Health, overview_of
 from raft_config.cluster.report.status import MemberStatus

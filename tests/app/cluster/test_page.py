@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 from django.core.management import get_commands
 
-from raft_config.cluster import describe
+from raft_config.cluster.report.facts import describe
 
 from ...support.peers import Clock, eventually
 from ..cli.conftest import Stdin, run

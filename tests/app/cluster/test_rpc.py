@@ -7,7 +7,7 @@ from django.test import Client
 from django.urls import reverse
 
 from raft_config import views
-from raft_config.cluster import Facts
+from raft_config.cluster.report.facts import Facts
 from raft_config.exceptions import PeerUnavailableError
 from raft_config.models import Event
 from raft_config.transport.auth import Signer

@@ -12,7 +12,7 @@ from django.test.utils import CaptureQueriesContext
 from django.urls import reverse
 
 from raft_config import Setting, config
-from raft_config.cluster import describe
+from raft_config.cluster.report.facts import describe
 from raft_config.cluster.report.findings import DATABASE_FAULTS
 from raft_config.core.events import Propose
 from raft_config.exceptions import OutcomeUnknownError, UnavailableError

@@ -7,7 +7,9 @@ import requests
 from django.db import OperationalError
 from django.test import Client
 
-from raft_config import Setting, cluster
+from raft_config import Setting
+from raft_config.cluster.operate.operations import perform
+from raft_config.cluster.operate.plans import Operation
 from raft_config.core.events import Receive
 from raft_config.exceptions import PeerError
 from raft_config.live.cache import latest
@@ -137,7 +139,7 @@ class TroubledSites(Sites):
 
     def remove(self, node_id):
         with self.on(self.leader()):
-            cluster.perform(cluster.Operation("remove", node_id))
+            perform(Operation("remove", node_id))
 
     def move(self, node_id):
         """It is killed, and started at another URL once the others have a leader."""

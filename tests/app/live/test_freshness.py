@@ -14,10 +14,10 @@ from raft_config import Setting, config, health
 from raft_config.admin.cluster import charts
 from raft_config.admin.cluster.headlines import headline
 from raft_config.admin.unanswered_saves import cluster_problem
-from raft_config.cluster import describe
 from raft_config.cluster.operate.executor import query_quorum
 from raft_config.cluster.operate.join import forget_all
 from raft_config.cluster.report import overview
+from raft_config.cluster.report.facts import describe
 from raft_config.core.events import Receive
 from raft_config.core.log import Entry, SnapshotMeta
 from raft_config.core.messages import InstallSnapshot, PreVoteResponse
