@@ -11,6 +11,7 @@ MEASUREMENTS = (
     *("writes --rounds 8", "beside --rounds 3", "one_node"),
     *("request --rounds 50", "start --starts 9", "admin --saves 5", "reach --changes 9"),
     *("beside.engine --rounds 2", "many_settings --repeat 3"),
+    *("other_times", "other_times --scheduled 1000 --past 10000"),
     *("failover --when resting --kills 2", "failover --when unasked --kills 1", "idle"),
     "own_celery",
     # Without these arguments, the old sites take half an hour or more, and 15 GB of disk.

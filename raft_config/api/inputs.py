@@ -93,6 +93,7 @@ class VisitorQuery(ReadQuery):
         required=False,
         help_text="What else is known of the visitor, like `country=CH`.",
     )
+    at = Instant(required=False, help_text="Explain the value at this past or future instant.")
 
 
 class CommentSerializer(StrictSerializer):

@@ -26,6 +26,7 @@ from .pins import current, pinned
 from .reader import Reader
 from .segment_uses import is_visible, no_such_list
 from .typed_attributes import depends_on_type, with_site_types
+from .value_set import Loaded
 from .visible_accounts import accounts_for
 from .visiting import for_everybody
 from .visitors import Visitor, current_visitor, is_node_built_in
@@ -113,10 +114,17 @@ def explain(name: str, visitor: Visitor | None) -> Explanation:
         reasons = {
             "environment": _("the environment variable %s of this node") % declared()[name].env,
             "cluster": _("set for everybody"),
-            "default": loaded.problem_of(name) or _("the default"),
+            "default": loaded.problem_of(name) or default_reason(loaded),
         }
         reason = _("switched off for everybody") if name in loaded.off else reasons[source]
         return Explanation(loaded.values[name], source, reason)
+
+
+def default_reason(loaded: Loaded) -> str:
+    """The default of another time is not known, because it is declared in the code."""
+    if loaded.is_present:
+        return _("the default")
+    return _("today's default, because no value is stored for that time")
 
 
 def _explain_override(name: str, value: Any, visitor: Visitor | None) -> Explanation:

@@ -71,7 +71,12 @@ def pinned(*, newest: bool = False, as_stored: bool = False) -> Iterator[Loaded]
     if outer_pin is not None and not (newest or as_stored):
         yield outer_pin.get()
         return
-    loaded = latest() if as_stored else in_force()
+    with pinned_to(latest() if as_stored else in_force()) as loaded:
+        yield loaded
+
+
+@contextmanager
+def pinned_to(loaded: Loaded) -> Iterator[Loaded]:
     token = pin.set(Pin(loaded))
     try:
         yield loaded

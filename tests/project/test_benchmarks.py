@@ -18,6 +18,7 @@ SHORT_RUNS = (
     "growth --log 100 --settings 100 --voters 3 --learners 1 --sites list --nodes 1 --changes 400",
     "long_lists --rounds 1 --length 100",
     "named_lists --rounds 1",
+    "other_times --rounds 1",
     "one_node --rounds 2 --writes 2",
     "page --rounds 1 --requests 2",
     "regions",

@@ -2,6 +2,7 @@
 
 import time
 from concurrent.futures import ThreadPoolExecutor
+from datetime import timedelta
 from unittest import mock
 
 import pytest
@@ -10,6 +11,7 @@ from django.core.files.base import ContentFile
 from django.core.management import call_command
 from django.db import IntegrityError, OperationalError, connections, transaction
 from django.test import TestCase
+from django.utils import timezone
 
 from raft_config import Setting, approvals, compat, config, history, rollouts
 from raft_config.checks import overrides
@@ -71,6 +73,16 @@ def set_and_revert(_test):
     config.revert(index)
     assert config.compare_and_set("LIMIT", 20, 4)
     assert config.LIMIT == 4
+
+
+def read_at_other_times(_test):
+    tomorrow = timezone.now() + timedelta(days=1)
+    assert config.at(tomorrow).LIMIT == 20
+    config.set("LIMIT", 3)
+    earlier = timezone.now()
+    config.set("LIMIT", 4)
+    config.set("LIMIT", 5, apply_at=tomorrow)
+    assert (config.at(earlier).LIMIT, config.at(tomorrow).LIMIT) == (3, 5)
 
 
 def add_items(_test):
@@ -155,6 +167,7 @@ def require_no_change(_test=None):
     [
         set_and_revert,
         add_items,
+        read_at_other_times,
         add_to_flag_and_switch_off,
         schedule,
         roll_out,

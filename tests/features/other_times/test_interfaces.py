@@ -1,0 +1,112 @@
+"""The command, the API, the admin and cached pages answer as `config.at` does."""
+
+import io
+
+import pytest
+from django.core.cache import cache
+from django.core.management import call_command
+from django.http import HttpResponse
+from django.template import engines
+from django.test import RequestFactory
+from django.views.decorators.cache import cache_page
+
+from raft_config import Conditional, config
+from raft_config.middleware import settings_for_visitor
+from raft_config.schema import MASK
+
+from ...app.api.conftest import api, logged_in, problem  # noqa: F401 - fixtures
+from ...app.cli.conftest import run
+from .conftest import day
+
+PAST, FUTURE, TOO_EARLY = "2030-01-08T00:00Z", "2030-01-12T00:00Z", "2029-01-01T00:00Z"
+NO_VALUE = "today's default, because no value is stored for that time"
+
+
+@pytest.fixture(autouse=True)
+def _prices(wait_until):
+    for_large = "clinic listed in LARGE"
+    config.update({"LARGE": ["north"], "KEY": "xyzzy", "PRICE": Conditional(70, {for_large: 71})})
+    wait_until(day(2))
+    config.update({"LARGE": [], "KEY": "", "PRICE": Conditional(75), "FEE": 6})
+    config.update({"LARGE": ["north"], "PRICE": Conditional(90, {for_large: 91})}, apply_at=day(5))
+    wait_until(day(3))
+
+
+def look_up(client, at):
+    data = {"known": "clinic=north", "at": at}
+    return client.post("/admin/raft_config/storedvalue/lookup/", data).context
+
+
+@pytest.mark.parametrize(("at", "base", "north"), [(PAST, 70, 71), (FUTURE, 90, 91)])
+def test_every_interface_gives_the_same_value(at, base, north, api):  # noqa: F811
+    assert run("get", "PRICE", "--at", at).out == f"{base}\n"
+    assert f"PRICE = clinic listed in LARGE: {north}; else: {base}" in run("list", "--at", at).out
+    for_north = ("--with", "clinic=north", "--at", at)
+    assert f"PRICE = {north}  (condition" in run("list", *for_north).out
+    assert run("explain", "PRICE", *for_north, "--json").json["value"] == north
+    assert api.get(f"PRICE/explain/?with=clinic=north&at={at}").data["value"] == north
+    assert look_up(api.client, at)["answer"]["rows"][0].value == str(north)
+
+
+def test_command_and_admin_say_that_a_default_is_todays(api):  # noqa: F811
+    assert f"FEE = 5  ({NO_VALUE})" in run("list", "--at", PAST).lines
+    assert "FEE" not in run("list", "--changed", "--at", PAST).out
+    assert run("explain", "FEE", "--at", PAST).out == f"FEE = 5  ({NO_VALUE})\n"
+    out, error = io.StringIO(), io.StringIO()
+    call_command("raft_config", "get", "FEE", "--at", PAST, stdout=out, stderr=error)
+    assert (out.getvalue(), error.getvalue()) == ("5\n", f"FEE: {NO_VALUE}\n")
+    assert look_up(api.client, PAST)["answer"]["rows"][1][:3] == ("FEE", "5", NO_VALUE)
+
+
+def test_time_before_the_history_is_refused(api):  # noqa: F811
+    assert "The history begins at 2030-01-07" in run("get", "PRICE", "--at", TOO_EARLY).error
+    problem(api.get(f"PRICE/explain/?at={TOO_EARLY}"), 410, "history_forgotten")
+    assert "The history begins" in look_up(api.client, TOO_EARLY)["form"].non_field_errors()[0]
+
+
+def test_past_secret_stays_masked(api):  # noqa: F811
+    for words in (["get", "KEY"], ["explain", "KEY"], ["list"], ["list", "--json"]):
+        printed = run(*words, "--at", PAST).out
+        assert MASK in printed
+        assert "xyzzy" not in printed
+    assert api.get(f"KEY/explain/?at={PAST}").data["value"] == MASK
+    assert look_up(api.client, PAST)["answer"]["rows"][-1].value == MASK
+
+
+def test_reader_learns_nothing_of_other_settings_or_their_lists(logged_in):  # noqa: F811
+    reader = logged_in("view Prices")
+    assert reader.get(f"FEE/explain/?at={PAST}").status_code == 404
+    answer = reader.get(f"PRICE/explain/?with=clinic=north&at={PAST}").data
+    assert (answer["value"], answer["is_certain"]) == (70, False)
+
+
+def pages_of(view):
+    cache.clear()
+    requests = [
+        RequestFactory().get("/", headers={"Clinic": name}) for name in ("north", "west") * 2
+    ]
+    pages = [settings_for_visitor(view)(request).text for request in requests]
+    cache.clear()
+    return pages
+
+
+def test_cached_page_has_a_copy_for_each_value_of_that_time():
+    renders = []
+
+    @cache_page(600)
+    def view(_request):
+        renders.append(1)
+        return HttpResponse(f"{config.PRICE} {config.at(day(5)).PRICE} {config.at(day(1)).PRICE}")
+
+    assert pages_of(view) == ["75 91 71", "75 90 70"] * 2
+    assert len(renders) == 2
+
+
+@pytest.mark.parametrize(("key", "renders"), [("", 4), ("config.PRICE", 4), ("then.PRICE", 2)])
+def test_fragment_is_stored_only_if_its_key_has_the_value_of_that_time(key, renders):
+    text = f"{{% load cache %}}{{% cache 600 a {key} %}}{{{{ count }}}}{{{{ then.PRICE }}}}"
+    template = engines["django"].from_string(text + "{% endcache %}")
+    counted = []
+    names = {"config": config, "then": config.at(day(5)), "count": lambda: counted.append(1) or ""}
+    assert pages_of(lambda _request: HttpResponse(template.render(names))) == ["91", "90"] * 2
+    assert len(counted) == renders
