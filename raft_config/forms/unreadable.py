@@ -6,7 +6,6 @@ adds one line to a list that looks empty would replace the whole list.
 
 from __future__ import annotations
 
-import json
 from contextlib import suppress
 from typing import Any
 
@@ -17,7 +16,7 @@ from ..schema import Conditional, SchemaError, Setting
 from ..schema.encryption import token_of
 from ..schema.fields import add_missing_choices
 from ..schema.formatting import plain_in_words
-from ..schema.kinds import BUILTIN, ITEM_KINDS, Encoder, loaded_items
+from ..schema.kinds import BUILTIN, ITEM_KINDS, json_text, loaded_items
 from ..schema.list_syntax import in_quotes_if_needed
 from ..schema.masking import reveals_unknown
 from ..schema.stored_format import UnreadableValue, parse_cases
@@ -77,7 +76,7 @@ def with_unreadable_value(
     """Return the field with `value` as its initial value, or a text field if it cannot hold it."""
     stored = _with_stored_type(value)
     if isinstance(field, JSONTextField):
-        field.show(_as_lines(stored) if field.takes_lines else _as_json(stored))
+        field.show(_as_lines(stored) if field.takes_lines else json_text(stored, indent=2))
     elif isinstance(field, forms.MultipleChoiceField):
         field.initial = stored if isinstance(stored, list) else [_as_text(stored)]
         add_missing_choices(field, field.initial)
@@ -113,7 +112,7 @@ def _as_lines(stored: Any) -> str:
     if isinstance(stored, str):  # it may have held one item on each line
         return texts[0]
     if any("\n" in text for text in texts):
-        return _as_json(stored)
+        return json_text(stored, indent=2)
     return "\n".join(map(in_quotes_if_needed, texts))
 
 
@@ -121,9 +120,5 @@ def _as_text(stored: Any) -> str:
     if isinstance(stored, str):
         return stored.replace("\r\n", "\n")
     if isinstance(stored, bool | list | dict | None):
-        return _as_json(stored)
+        return json_text(stored, indent=2)
     return plain_in_words(stored)
-
-
-def _as_json(stored: Any) -> str:
-    return json.dumps(stored, indent=2, ensure_ascii=False, cls=Encoder)

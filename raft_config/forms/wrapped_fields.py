@@ -17,10 +17,10 @@ from django.utils.timezone import get_current_timezone
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_lazy
 
-from ..conf.translation import localized_message
 from ..schema import SchemaError, Setting, shorten
+from ..schema.codec import validation_error
 from ..schema.item_types import NUMBERS, Items
-from ..schema.kinds import Encoder
+from ..schema.kinds import json_text
 from ..schema.list_input import without_empty_word
 from ..schema.list_syntax import is_json
 from ..schema.list_text import ListText, at_line
@@ -128,7 +128,7 @@ class JSONTextField(WrappedField):
 
     def _as_json(self, value: Any) -> str:
         shape = self.setting.shape
-        return _indented(shape.without_tags(value) if shape else value)
+        return json_text(shape.without_tags(value) if shape else value, indent=2)
 
     def _lines(self, value: Any) -> str | None:
         """The value with one item per line; None if it would not survive that format."""
@@ -138,7 +138,7 @@ class JSONTextField(WrappedField):
             return "\n".join(map(str, value))  # for speed
         text = self.list_text.write(value or ())
         try:
-            return text if _json(self.to_python(text)) == _json(value) else None
+            return text if json_text(self.to_python(text)) == json_text(value) else None
         except ValidationError:
             return None
 
@@ -147,17 +147,17 @@ class JSONTextField(WrappedField):
         if not self.takes_lines or is_json(text):
             parsed = _parsed_json(text)
             if self.takes_lines and isinstance(parsed, list):
-                return _indented(self.items.converted(parsed))
+                return json_text(self.items.converted(parsed))
             return text
         items = self.list_text.parse(text, get_current_timezone())
-        return "" if self.setting.nullable and not items else json.dumps(items, cls=Encoder)
+        return "" if self.setting.nullable and not items else json_text(items)
 
     def has_changed(self, initial: Any, data: Any) -> bool:
         # A stored value may have parts that would be refused as input.
         if self.setting.shape and parse_lines(data or "") == self._as_json(initial):
             return False
         try:  # compare as JSON, because True == 1 in Python, and key order matters
-            return not self.disabled and _json(self.to_python(data)) != _json(initial)
+            return not self.disabled and json_text(self.to_python(data)) != json_text(initial)
         except ValidationError:
             return True
 
@@ -174,15 +174,6 @@ def _hint(items: Items) -> str:
     return f"{hint} · {zone}" if items.kind == "datetime" else hint
 
 
-def _indented(value: Any) -> str:
-    return _json(value, indent=2)
-
-
-def _json(value: Any, indent: int | None = None) -> str:
-    """Python writes JSON several times faster without an indent."""
-    return json.dumps(plain_value(value), indent=indent, ensure_ascii=False, cls=Encoder)
-
-
 def _parsed_json(text: str) -> Any:
     """Parse JSON. Raises ValidationError, with the position of a syntax error."""
     require_room_for_json(text)
@@ -191,8 +182,7 @@ def _parsed_json(text: str) -> Any:
     except SchemaError as error:
         cause = error.__cause__
         if not isinstance(cause, json.JSONDecodeError):
-            problem = _("The value %(problem)s.") % {"problem": localized_message(error)}
-            raise ValidationError(problem, code="invalid") from error
+            raise validation_error(error) from error
         problem = _(
             "This is not valid JSON. Check the commas, brackets and double quotes at or before "
             "column %d."

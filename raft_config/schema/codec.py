@@ -413,13 +413,17 @@ class Cleaner(Codec[T]):
         try:
             return super().load(stored, raw)
         except SchemaError:
-            is_builtin = self.kind_name in schema.kinds.BUILTIN
-            if is_builtin and schema.conversions.is_convertible(stored, self.kind.stored):
+            new_type = self.kind.stored
+            is_convertible = schema.conversions.is_convertible(stored, new_type)
+            if raw in (None, ""):
+                # Release 0.1.0 also stored the empty choice of any TypedChoiceField as text.
+                was_text = stored == "text" and self.kind_name != "json"
+                if self.nullable and (is_convertible or was_text):
+                    return cast("T", None)
+            elif is_convertible and self.kind_name in schema.kinds.BUILTIN:
                 # A validator may raise anything. Every reader gets the same value, in any language.
                 with suppress(Exception), override(None):
-                    text = schema.conversions.as_input(raw, stored, self.kind.stored)
-                    if text is not None or self.nullable:
-                        return self.clean_offline(text)
+                    return self.clean_offline(schema.conversions.as_input(raw, stored, new_type))
             raise
 
     def write(self, value: Any) -> str:
@@ -430,7 +434,7 @@ class Cleaner(Codec[T]):
             return json.dumps(self.to_json(value), ensure_ascii=False)
         if self.kind.stored == "json":
             value = self.shape.without_tags(value) if self.shape else value
-            return json.dumps(plain_value(value), ensure_ascii=False, cls=schema.kinds.Encoder)
+            return schema.kinds.json_text(value)
         if isinstance(value, schema.files.StoredFile):
             return value.data_url
         return schema.text.write(plain_value(value))
@@ -574,12 +578,13 @@ class Cleaner(Codec[T]):
             value = field.with_clean_items(value)
             field.run_validators(value)
             return value
-        # A project's choice field accepts its own keys, whatever their type, although it may return
-        # them as strings.
+        # A project's choice field accepts its own keys of any type, although it may return them as
+        # strings.
         is_key = isinstance(field, forms.ChoiceField) and self.offered_choices is None
         is_json_number = isinstance(field, forms.JSONField) and isinstance(value, int | float)
-        field_input = value if is_key or is_json_number else self._require_accepted_type(value)
-        return schema.form_fields.cleaned(field, field_input, self.kind_name)
+        if not (is_key or is_json_number):
+            require_accepted_type(self.kind, self.kind_name, value)
+        return schema.form_fields.cleaned(field, value, self.kind_name)
 
     def _clean_without_database(self, value: Any) -> Any:
         if not schema.fields.are_lazy(self.choices):
@@ -679,15 +684,6 @@ class Cleaner(Codec[T]):
             return not (self.nullable or may_be_blank)
         return not (self.nullable or self.kind.may_be_blank or self.default == "")
 
-    def _require_accepted_type(self, value: Any) -> Any:
-        """Reject what a form field would coerce, such as True to 1 or a datetime to a date."""
-        kind = self.kind
-        if isinstance(value, (str, *kind.accepts)) and not isinstance(value, kind.refuses):
-            return value
-        problem = noop("must be of type %(kind)s, not %(type)s")
-        type_name = type(value).__name__
-        raise validation_error(SchemaError(problem, kind=self.kind_name, type=type_name))
-
     def require_room(self, value: Any) -> None:
         """Raise ValidationError early for a value that is far too large or too deeply nested."""
         if self.kind.stored != "file":  # a file's content is stored separately, with its own limit
@@ -708,6 +704,13 @@ class Cleaner(Codec[T]):
             if not self.is_secret:
                 raise
             raise without_value(error, value) from None
+
+
+def require_accepted_type(kind: schema.Kind, kind_name: str, value: object) -> None:
+    """Reject what a form field would coerce, such as True to 1 or a datetime to a date."""
+    if not isinstance(value, (str, *kind.accepts)) or isinstance(value, kind.refuses):
+        problem = noop("must be of type %(kind)s, not %(type)s")
+        raise validation_error(SchemaError(problem, kind=kind_name, type=type(value).__name__))
 
 
 def validation_error(problem: SchemaError) -> ValidationError:

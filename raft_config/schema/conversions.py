@@ -30,10 +30,8 @@ def is_convertible(old_type: object, new_type: str) -> bool:
     return old_type in _CONVERTS_FROM.get(new_type, ())
 
 
-def as_input(raw: Any, old_type: Any, new_type: str) -> str | None:
-    """The text to enter for the JSON of a convertible value; None if it is empty."""
-    if raw in (None, ""):
-        return None
+def as_input(raw: Any, old_type: Any, new_type: str) -> str:
+    """The text to enter for the JSON of a convertible value."""
     kind = BUILTIN["str" if old_type == "text" else old_type]
     value = kind.reads[old_type](raw)
     # `write` pads 1.085 to 1.0850 for the parsers of numbers. A text would keep that zero.

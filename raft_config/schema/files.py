@@ -104,19 +104,19 @@ def as_data_url(content_type: str, name: str, content: bytes) -> str:
 # -- uploads that this process has received, but not yet replicated
 
 
-_given: Final[dict[str, bytes]] = {}
+_uploads: Final[dict[str, bytes]] = {}
 """Recent uploads by digest, up to MAX_UPLOADED_BYTES: the most that one change can contain."""
 MAX_UPLOADED_BYTES: Final = 32 * MAX_FILE_BYTES
 
 
 def uploaded_content(digest: str) -> bytes | None:
     """Return the content of a recent upload to this process, or None."""
-    return _given.get(digest)
+    return _uploads.get(digest)
 
 
 def forget_content(digest: str) -> None:
     """Drop an upload from memory."""
-    _given.pop(digest, None)
+    _uploads.pop(digest, None)
 
 
 # -- reading
@@ -178,10 +178,10 @@ def _stored_file(name: str, content: bytes) -> StoredFile:
     name = _safe_name(name)
     content = schema.pictures.without_position(content)
     digest = hashlib.sha256(content).hexdigest()
-    _given.pop(digest, None)  # move it to the end, as the most recent
-    _given[digest] = content
+    _uploads.pop(digest, None)  # move it to the end, as the most recent
+    _uploads[digest] = content
     size = 0
-    for old_digest, kept in reversed(list(_given.items())):
+    for old_digest, kept in reversed(list(_uploads.items())):
         size += len(kept)
         if size > MAX_UPLOADED_BYTES:
             forget_content(old_digest)

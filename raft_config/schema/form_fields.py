@@ -15,7 +15,6 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import replace
-from functools import partial
 from typing import TYPE_CHECKING, Any, Final, NoReturn, TypeGuard, cast, get_origin
 
 from django import forms
@@ -140,15 +139,7 @@ def kind_with_field(factory: Factory, name: str) -> Kind:
     # Earlier releases stored a string for a list or dict with such a field.
     was_text = kind.stored == "json" and _is_plain_text(sample)
     reads = {**kind.reads, **KINDS["str"].reads} if was_text else kind.reads
-    if isinstance(sample, forms.TypedChoiceField):
-        reads = {"text": partial(_empty_choice, factory, name), **reads}
     return replace(kind, field=build, accepts=accepts, reads=reads, may_be_blank=False)
-
-
-def _empty_choice(factory: Factory, kind_name: str, raw: object) -> None:
-    """Release 0.1.0 stored the empty choice of a TypedChoiceField as an empty string."""
-    if raw != "" or not is_none_when_empty(factory, kind_name):
-        raise ValueError(raw)
 
 
 def is_none_when_empty(factory: Factory, kind_name: str) -> bool:

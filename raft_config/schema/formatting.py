@@ -8,7 +8,6 @@ use in a sentence. A secret is never shown. Programs and the command line get `S
 from __future__ import annotations
 
 import datetime as dt
-import json
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from enum import Enum
@@ -27,13 +26,13 @@ from .conditions.summary import Audience, cases_summary, flag_summary
 from .encryption import token_of
 from .enums import label_of_member
 from .files import StoredFile
-from .kinds import Encoder
+from .kinds import json_text
 from .labels import Labels, setting_labels
 from .list_input import can_write_items, written_items
 from .list_syntax import in_quotes_if_needed
 from .list_text import ListText
 from .masking import MASK, reveals_unknown
-from .resolution import own, setting_of
+from .resolution import setting_of
 from .setting import Setting
 from .shortening import shorten
 from .stored_format import UnreadableValue, parse_cases
@@ -81,7 +80,7 @@ def _display_json(setting: Setting, value: object) -> str:
     if setting.shape:
         return setting.write(value)
     try:
-        return _json(plain_value(own(value)))
+        return json_text(value)
     except TypeError:  # a project's kind, whose values only its `dump` turns into JSON
         return str(value)
 
@@ -201,7 +200,7 @@ def _with_rules(name: str, text: str, write: Callable[[Setting, object], str]) -
     value = written_text(name, text, write)
     if value != MASK and setting_of(name) is None:
         with suppress(SchemaError):
-            rules = [f"{condition}: {_json(raw)}" for condition, raw in parse_cases(text)[2]]
+            rules = [f"{condition}: {json_text(raw)}" for condition, raw in parse_cases(text)[2]]
             return "; ".join([*rules, _("else: %s") % value]) if rules else value
     return value
 
@@ -236,8 +235,8 @@ def _display_raw(text: str) -> str:
     except SchemaError:
         return shorten(text, MAX_UNREADABLE)
     if isinstance(content, dict) and "value" in content:
-        return _json(content["value"])
-    return _json(content)
+        return json_text(content["value"])
+    return json_text(content)
 
 
 def plain_in_words(value: object) -> str:
@@ -256,7 +255,7 @@ def plain_in_words(value: object) -> str:
         case StoredFile():
             text = value.described()
         case dict():
-            text = _json(plain_value(own(value)))
+            text = json_text(value)
         case _:
             text = write(plain_value(value))
     return text or empty_word()
@@ -275,7 +274,3 @@ def duration_in_words(value: dt.timedelta) -> str:
         "d": ngettext("%d day", "%d days", count),
     }
     return texts[unit] % int(amount)
-
-
-def _json(value: object) -> str:
-    return json.dumps(value, ensure_ascii=False, cls=Encoder)

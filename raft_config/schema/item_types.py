@@ -21,11 +21,11 @@ from django.utils.translation import gettext as _
 from django.utils.translation import override
 
 from ..exceptions import SchemaError, noop
-from .codec import validation_error
+from .codec import require_accepted_type, validation_error
 from .conversions import as_input, is_convertible
 from .enums import kind_of_enum, label_of_member
 from .fields import setting_field
-from .kinds import BUILTIN, ITEM_KINDS, PYTHON_TYPES, TYPE, VALUE, loaded_items
+from .kinds import BUILTIN, ITEM_KINDS, PYTHON_TYPES, TYPE, VALUE, is_tagged, loaded_items
 from .labels import member_labels
 from .list_syntax import in_quotes_if_needed
 from .masking import REPEATS_A_PART
@@ -168,14 +168,12 @@ class Items:
         def clean(item: Any) -> Any:
             if _JSON_KINDS.get(type(item)) == name:  # a form field would take ten times as long
                 return item
-            if name in ITEM_KINDS and _is_tagged(item):  # as `to_json` writes it
+            if name in ITEM_KINDS and is_tagged(item):  # as `to_json` writes it
                 with _refusing_unreadable(name):
                     return self._read(item)
             if name == "timedelta" and isinstance(item, int | float):
                 raise ValidationError(_('A duration needs a unit, such as "90s" or "2h".'))
-            if not isinstance(item, (str, *kind.accepts)) or isinstance(item, kind.refuses):
-                problem = noop("must be of type %(kind)s, not %(type)s")
-                raise validation_error(SchemaError(problem, kind=name, type=type(item).__name__))
+            require_accepted_type(kind, name, item)
             cleaned = field.clean(item)
             if name in ITEM_KINDS:  # a form field accepts more than can be stored
                 with _refusing_unreadable(name):
@@ -207,13 +205,9 @@ def declared_items(item_type: Any, default: object, enum: type[Enum] | None) -> 
     return Items(kind, enum, is_declared=True)
 
 
-def _is_tagged(raw: object) -> bool:
-    return isinstance(raw, dict) and raw.keys() == {TYPE, VALUE}
-
-
 def _type_and_content(raw: Any) -> tuple[Any, Any]:
     """The type of a stored item, named as in an encoded value, and its JSON without the tag."""
-    if _is_tagged(raw):
+    if is_tagged(raw):
         return raw[TYPE], raw[VALUE]
     if isinstance(raw, str):
         return "text", raw

@@ -33,6 +33,7 @@ from .stored_format import sorted_keys
 from .strict_json import (
     MAX_JSON_DEPTH,
     is_flat,
+    plain_value,
     require_bool,
     require_finite,
     require_integer,
@@ -153,10 +154,12 @@ def _colour_field(*, nullable: bool, **options: Any) -> forms.Field:
     return ColourField(empty_value=None if nullable else "", **{"widget": widget, **options})
 
 
-def _json_field(*, nullable: bool, **options: Any) -> forms.Field:
-    field = JSONField(**{**options, "required": False}, encoder=Encoder)
-    field.empty_values = [None] if nullable else []
-    return field
+class ContainerField(JSONField):
+    """The field of a list, a dict or any JSON. Only None counts as empty, and only if nullable."""
+
+    def __init__(self, *, nullable: bool, **options: Any) -> None:
+        super().__init__(**{**options, "required": False}, encoder=_Encoder)
+        self.empty_values = [None] if nullable else []
 
 
 def _plain(field: type[forms.Field], **fixed: Any) -> Callable[..., forms.Field]:
@@ -273,15 +276,15 @@ BUILTIN: Final[Mapping[str, Kind]] = {
         accepts=(dt.timedelta, int, float),
         field=_plain(forms.DurationField),
     ),
-    "json": Kind(stored="json", reads={"json": lambda raw: raw}, field=_json_field),
-    "list": Kind(stored="json", reads={"json": _container_reader(list)}, field=_json_field),
+    "json": Kind(stored="json", reads={"json": lambda raw: raw}, field=ContainerField),
+    "list": Kind(stored="json", reads={"json": _container_reader(list)}, field=ContainerField),
     "choices": Kind(
         stored="json",
         reads={"json": _container_reader(list)},
         accepts=(list, tuple),
         field=_plain(MultipleChoiceField),
     ),
-    "dict": Kind(stored="json", reads={"json": _container_reader(dict)}, field=_json_field),
+    "dict": Kind(stored="json", reads={"json": _container_reader(dict)}, field=ContainerField),
     "file": _FILE,
     "image": replace(_FILE, field=_plain(ImageField)),
 }
@@ -317,6 +320,10 @@ _TYPES: Final = tuple(
 )
 
 
+def is_tagged(raw: object) -> bool:
+    return isinstance(raw, dict) and raw.keys() == {TYPE, VALUE}
+
+
 def has_typed_items(value: Any) -> bool:
     if isinstance(value, list | tuple | dict):
         return any(map(has_typed_items, value.values() if isinstance(value, dict) else value))
@@ -331,9 +338,12 @@ def with_typed_items(kind: Kind) -> Kind:
     )
 
 
-class Encoder(json.JSONEncoder):
-    """Encodes JSON for display, with tagged items, in a form that is also valid input."""
+def json_text(value: Any, indent: int | None = None) -> str:
+    """JSON with tagged items, which is also valid input. An indent is several times slower."""
+    return json.dumps(plain_value(value), indent=indent, ensure_ascii=False, cls=_Encoder)
 
+
+class _Encoder(json.JSONEncoder):
     def default(self, o: Any) -> Any:
         return _dump_items(o) if isinstance(o, _TYPES) else super().default(o)
 
@@ -359,7 +369,7 @@ def loaded_items(raw: Any) -> Any:
         return [loaded_items(inner) for inner in raw]
     if not isinstance(raw, dict):
         return raw
-    if raw.keys() == {TYPE, VALUE} and raw[TYPE] in ITEM_KINDS:
+    if is_tagged(raw) and raw[TYPE] in ITEM_KINDS:
         name = raw[TYPE]
         read = BUILTIN[name].reads[name]
         return read(raw[VALUE])

@@ -1,4 +1,4 @@
-"""Compares two versions of a list: who joins, who leaves, and what only moves.
+"""Compares two versions of a list: which items were added, removed or only moved.
 
 A list may have 50,000 items, of which one has changed. So the beginning and the end that both
 versions share are set aside first, and only the part between them is examined item by item.

@@ -5,15 +5,14 @@ from __future__ import annotations
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
-from django import forms
 from django.core.exceptions import ValidationError
 
-from .fields import JSONField
 from .form_fields import is_factory
 from .item_types import CHOICE, Items
-from .kinds import BUILTIN, Encoder, Kind, with_typed_items
+from .kinds import BUILTIN, ContainerField, Kind, with_typed_items
 from .labels import Labels, setting_labels
 from .list_syntax import is_json
 from .list_text import ListText
@@ -100,13 +99,12 @@ def without_empty_word(setting: DeclaredType[Any], text: str) -> str:
     return "{}" if setting.kind_name == "dict" else "[]"
 
 
-class ListField(JSONField):
+class ListField(ContainerField):
     """A list with a declared type of items. It takes JSON, or one item on each line."""
 
-    def __init__(self, items: Items, *, nullable: bool, **options: Any) -> None:
-        super().__init__(**{**options, "required": False}, encoder=Encoder)
+    def __init__(self, items: Items, **options: Any) -> None:
+        super().__init__(**options)
         self.items = items
-        self.empty_values = [None] if nullable else []
 
     def to_python(self, value: Any) -> Any:
         if not isinstance(value, str) or is_json(value):
@@ -122,10 +120,6 @@ class ListField(JSONField):
 def with_item_type(kind: Kind, items: Items) -> Kind:
     """Return a copy of the list kind that decodes and cleans only items of this type."""
     load = kind.reads["json"]
-
-    def field(*, nullable: bool, **options: Any) -> forms.Field:
-        return ListField(items, nullable=nullable, **options)
-
     reads = {"json": lambda raw: items.read_all(load(raw))}
     checked = replace(with_typed_items(kind), reads=reads)
-    return replace(checked, field=field) if kind is BUILTIN["list"] else checked
+    return replace(checked, field=partial(ListField, items)) if kind is BUILTIN["list"] else checked

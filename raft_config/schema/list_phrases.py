@@ -16,9 +16,9 @@ from .shortening import shorten
 from .wording import isolated
 
 MAX_NAMED: Final = 3
-"""How many items stand for a list that does not fit."""
+"""How many items are shown of a list that is too long."""
 MAX_CHARACTERS: Final = 60
-"""How much room the gained items get in `difference_in_words`, and likewise the lost ones."""
+"""The maximum length of the added items in `difference_in_words`, and of the removed ones."""
 
 
 def few_items(items: Sequence[Any], write: Callable[[Sequence[Any]], str], length: int) -> str:
@@ -35,7 +35,7 @@ def few_items(items: Sequence[Any], write: Callable[[Sequence[Any]], str], lengt
 
 
 def difference_in_words(setting: Setting[Any], change: ListChange) -> str:
-    """What tells the new list from the old one. They must differ."""
+    """Describe how the new list differs from the old one. They must differ."""
 
     def named(items: Sequence[Any]) -> str:
         return isolated(few_items(items, partial(display, setting), MAX_CHARACTERS))

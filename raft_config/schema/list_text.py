@@ -42,6 +42,7 @@ from .shortening import shorten
 from .size import require_room, require_room_for_items
 from .strict_json import plain_value
 from .text import (
+    MAX_REPEATED_CHARACTERS,
     amount_and_unit,
     clock,
     date_and_time,
@@ -52,6 +53,7 @@ from .text import (
     read_datetime,
     read_duration,
     read_time,
+    two_meanings,
     write,
 )
 
@@ -70,8 +72,6 @@ _EXAMPLES: Final = {
     "timedelta": "90s|30m|12h|14d",
     "uuid": "123e4567-e89b-12d3-a456-426614174000",
 }
-_MAX_REPEATED_CHARACTERS: Final = 200
-"""How much of the input a message repeats."""
 _FREE_TEXT: Final = (None, "str")
 _PARSERS_WITH_COMMAS: Final[Mapping[str, Callable[[str], object]]] = {
     "float": parse_float,
@@ -124,7 +124,7 @@ class ListText:
         problem = _("“%s” looks like a remark. Remove it, or put the item in quotes to keep it.")
         for number, line in numbered_lines(text):
             if remark := remark_in(line):
-                error = ValidationError(problem % shorten(remark, _MAX_REPEATED_CHARACTERS))
+                error = ValidationError(problem % shorten(remark, MAX_REPEATED_CHARACTERS))
                 raise at_line(number, error)
 
     def _require_no_table(self, text: str) -> None:
@@ -193,7 +193,7 @@ class ListText:
                     return parse_float(cell)
             if getattr(error, "code", None) == "ambiguous":  # the message already quotes the input
                 raise
-            quoted_cell = _("“%s”") % shorten(cell, _MAX_REPEATED_CHARACTERS)
+            quoted_cell = _("“%s”") % shorten(cell, MAX_REPEATED_CHARACTERS)
             problem = " ".join(error.messages)
             raise ValidationError(f"{quoted_cell}: {problem}") from error
 
@@ -218,7 +218,7 @@ class ListText:
             return [line]
         if self._may_be_one_duration(line):
             parts = [part.strip() for part in line.split(",")]
-            raise _two_meanings(line, " ".join(parts), ", ".join(map(in_quotes, parts)))
+            raise two_meanings(line, " ".join(parts), ", ".join(map(in_quotes, parts)))
         items = []
         for cell in cells:
             if cell["quoted"] is not None:
@@ -266,7 +266,7 @@ class ListText:
         elif self.items.kind == "timedelta":
             parts = re.split(_BETWEEN_DURATIONS, text)
             if len(parts) > 1 and not _has_decreasing_units(parts):
-                raise _two_meanings(text, in_quotes(text), ", ".join(map(in_quotes, parts)))
+                raise two_meanings(text, in_quotes(text), ", ".join(map(in_quotes, parts)))
         # In `2,50; 3,75` and `1,5h, 2h`, the comma within an item does not look like a separator.
         if (";" in line or self.items.kind == "timedelta") and self._is_one_value(text):
             return [text]
@@ -279,16 +279,16 @@ class ListText:
         if text != line or "," in text:
             raise ValidationError(_(UNCLEAR_SEPARATOR))
         if self.items.kind is None and re.fullmatch(NOT_ONLY_TEXT, text):
-            raise _two_meanings(text, _('"%s" for a text') % text, _("JSON, like [%s]") % text)
+            raise two_meanings(text, _('"%s" for a text') % text, _("JSON, like [%s]") % text)
 
     def _require_clear_commas(self, text: str) -> None:
         """Raise ValidationError if the string could be one number, or several."""
         several = text.replace(",", ", ")
         if re.fullmatch(WITH_THOUSANDS, text):
-            raise _two_meanings(text, text.replace(",", ""), several)
+            raise two_meanings(text, text.replace(",", ""), several)
         has_fractions = self.items.kind != "int" or not self.items.is_declared
         if has_fractions and re.fullmatch(_WITH_DECIMAL_COMMA, text):
-            raise _two_meanings(text, text.replace(".", "").replace(",", "."), several)
+            raise two_meanings(text, text.replace(".", "").replace(",", "."), several)
 
     def with_commas_as_separators(self, text: str) -> str:
         """Rewrite an environment variable for `parse`: each unquoted comma separates items.
@@ -355,12 +355,3 @@ def _has_decreasing_units(durations: Sequence[str]) -> bool:
 
 def at_line(number: int, error: ValidationError) -> ValidationError:
     return error_at(_("Line %(number)d: %(problem)s"), number, error)
-
-
-def _two_meanings(text: str, first: str, second: str) -> ValidationError:
-    facts = {
-        "text": shorten(text, _MAX_REPEATED_CHARACTERS),
-        "first": shorten(first, _MAX_REPEATED_CHARACTERS),
-        "second": shorten(second, _MAX_REPEATED_CHARACTERS),
-    }
-    return ValidationError(_("“%(text)s” has two meanings. Write %(first)s or %(second)s.") % facts)

@@ -1,7 +1,7 @@
 """The one test of whether two values are the same: they are, if they are stored alike.
 
-`==` cannot tell: True equals 1, 5.5 equals 5.50, and it ignores the order of a dict's keys. Nor can
-`repr`: a project's own class may have none, or one that hides a difference.
+`==` is not enough: True equals 1, 5.5 equals 5.50, and it ignores the order of a dict's keys. Nor
+is `repr`: a project's own class may have none, or one that hides a difference.
 
 Both functions also take a `Conditional`, whose salt does not count, a rule, or a list of rules.
 """

@@ -19,18 +19,16 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from decimal import Decimal
 from enum import EnumMeta
-from functools import cache, reduce
+from functools import cache, partial, reduce
 from itertools import chain
 from operator import getitem
 from typing import Any
 
-from django import forms
 from django.core.exceptions import ValidationError
 
 from ..exceptions import SchemaError
-from .fields import JSONField
 from .item_types import Items, declared_items
-from .kinds import ITEM_KINDS, PYTHON_TYPES, Encoder, Kind, with_typed_items
+from .kinds import ITEM_KINDS, PYTHON_TYPES, ContainerField, Kind, with_typed_items
 from .masking import REPEATS_A_PART
 from .shortening import shorten
 from .strict_json import plain_value
@@ -43,7 +41,7 @@ Converter = Callable[[Items, Any, Path], Any]
 
 @dataclass(frozen=True)
 class Shape:
-    """What is known of one place in a JSON value. `Shape()` accepts anything."""
+    """The known types of one part of a JSON value. `Shape()` accepts anything."""
 
     items: Items | None = None
     """The type of a single value."""
@@ -93,10 +91,7 @@ class Shape:
                 return _read_declared(items, load_plain(raw))
             return self.with_types(load_typed(raw))
 
-        def make_field(*, nullable: bool, **options: Any) -> forms.Field:
-            return ShapedField(self, nullable=nullable, **options)
-
-        return replace(typed, reads={"json": read}, field=make_field)
+        return replace(typed, reads={"json": read}, field=partial(ShapedField, self))
 
     # -- input
 
@@ -173,7 +168,7 @@ def _shape_of_dicts(dicts: Sequence[Mapping[Any, Any]]) -> Shape | None:
 
 
 def _is_empty(value: object) -> bool:
-    """Whether the value says nothing of a type. A free plan has the price 0 among Decimals."""
+    """Whether no type can be inferred from it, as from a free plan's 0 among Decimals."""
     return value is None or (type(value) in (int, list, dict) and not value)
 
 
@@ -198,15 +193,14 @@ def _in_words(path: Path) -> str:
     return " > ".join(steps)
 
 
-class ShapedField(JSONField):
+class ShapedField(ContainerField):
     """JSON of which some parts have known types."""
 
     time_zone: dt.tzinfo | None = None
 
-    def __init__(self, shape: Shape, *, nullable: bool, **options: Any) -> None:
-        super().__init__(**{**options, "required": False}, encoder=Encoder)
+    def __init__(self, shape: Shape, **options: Any) -> None:
+        super().__init__(**options)
         self.shape = shape
-        self.empty_values = [None] if nullable else []
 
     def to_python(self, value: Any) -> Any:
         parsed = super().to_python(value)

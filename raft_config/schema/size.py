@@ -12,7 +12,7 @@ from django.core.exceptions import ValidationError
 from django.utils.translation import gettext as _
 
 from ..conf import get_config
-from ..conf.translation import localized_message
+from .codec import validation_error
 from .conditions import Conditional
 from .strict_json import MAX_JSON_DEPTH, too_deep
 
@@ -49,8 +49,7 @@ def require_room(value: object) -> None:
         if not below:
             return
         level = below
-    problem = _("The value %(problem)s.") % {"problem": localized_message(too_deep())}
-    raise ValidationError(problem, code="invalid")
+    raise validation_error(too_deep())
 
 
 def require_room_for_items(count: int) -> None:

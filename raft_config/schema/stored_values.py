@@ -39,7 +39,7 @@ from .stored_format import (
 
 
 class Reading(NamedTuple):
-    """What this release makes of a stored value."""
+    """A stored value, as far as this release can decode it."""
 
     given: Any
     """The value; a `Conditional` if it has rules, even if some of them cannot be read."""

@@ -30,6 +30,7 @@ from django.utils.duration import duration_string
 from django.utils.translation import gettext_lazy as _
 
 from ..exceptions import noop
+from .shortening import shorten
 from .strict_json import MAX_INTEGER
 
 Moment = TypeVar("Moment", dt.date, dt.time, dt.datetime)
@@ -75,6 +76,9 @@ _YEAR_FIRST: Final = r"(\d{4})[/.年](\d{1,2})[/.月](\d{1,2})(?!\d)日?"
 _UTC: Final = r"(?i)(?<=\d) ?(?:UTC|GMT)([+-]\d\d:\d\d)?\Z"
 _AMOUNT_AND_UNIT: Final = r"(?<![\d.,])(\d{1,20}(?:[.,]\d+)?)\s*([^\W\d_]+)\s*"
 
+MAX_REPEATED_CHARACTERS: Final = 200
+"""How much of the input a message repeats."""
+
 _EMPTY: Final = noop("empty")
 _MONTHS: Final = 12
 _WEEK: Final = dt.timedelta(weeks=1)
@@ -95,7 +99,7 @@ def parse_integer(text: str) -> int:
     if match := re.fullmatch(_AMBIGUOUS_NUMBER, text):
         whole, rest = match.groups()
         if int(rest) == 0:
-            raise _ambiguous(text, whole + rest, whole)
+            raise two_meanings(text, whole + rest, whole)
     return int(re.sub(r"\.0*$", "", _with_point(text)))
 
 
@@ -114,7 +118,7 @@ def _number(text: str) -> str:
     text = text.strip()
     if match := re.fullmatch(_AMBIGUOUS_NUMBER, text):
         whole, rest = match.groups()
-        raise _ambiguous(text, whole + rest, write(Decimal(f"{whole}.{rest}".rstrip("0"))))
+        raise two_meanings(text, whole + rest, write(Decimal(f"{whole}.{rest}".rstrip("0"))))
     match = re.fullmatch(_CLEAR_FRACTION, text)
     return match[1] if match else _with_point(text)
 
@@ -143,7 +147,7 @@ def parse_datetime(text: str, zone: dt.tzinfo | None = None) -> dt.datetime:
         zone = zone or timezone.get_default_timezone()
         first, second = (moment.replace(tzinfo=zone, fold=fold) for fold in (0, 1))
         if first.utcoffset() != second.utcoffset():  # the clocks change in this hour
-            raise _ambiguous(text, first.isoformat(), second.isoformat())
+            raise two_meanings(text, first.isoformat(), second.isoformat())
         moment = first
     return as_site_datetime(moment)
 
@@ -155,7 +159,7 @@ def parse_duration(text: str) -> dt.timedelta:
     """
     text = text.strip()
     if meanings := _two_durations(text):
-        raise _ambiguous(text, *meanings)
+        raise two_meanings(text, *meanings)
     try:
         if text and not re.sub(_PART, "", text):
             parts = re.findall(_PART, text)
@@ -216,7 +220,7 @@ def duration_in_json(raw: object) -> object:
         return round(raw * _SECOND)
     if raw % _SECOND != 0:
         number = int(raw)
-        raise _ambiguous(str(number), f'"{number}s"', f'"{Decimal(number) / _MILLISECOND}ms"')
+        raise two_meanings(str(number), f'"{number}s"', f'"{Decimal(number) / _MILLISECOND}ms"')
     return int(raw)
 
 
@@ -239,12 +243,12 @@ def require_clear_seconds(given: object) -> None:
         return
     text = str(given).strip()
     if match := re.fullmatch(r"(-?[1-9]\d*)000000", text):
-        raise _ambiguous(text, f"{match[1]}s", f"{text}s")
+        raise two_meanings(text, f"{match[1]}s", f"{text}s")
     if isinstance(given, str) and re.fullmatch(r"-?[1-9]\d{4,18}", text):  # 10 ms, or more
         number = int(text)
         is_few_hours = number % seconds_in("h") == 0 and abs(number) < seconds_in("d")
         if not (is_few_hours or is_typed_seconds(number)):
-            raise _ambiguous(text, f"{Decimal(number) / _MILLISECOND}ms", f"{text}s")
+            raise two_meanings(text, f"{Decimal(number) / _MILLISECOND}ms", f"{text}s")
 
 
 def parse_lines(text: str) -> str:
@@ -262,13 +266,12 @@ def _parse_if_matching(pattern: str, text: str, parse: Callable[[str], Moment | 
     return parsed
 
 
-def _ambiguous(text: str, first: str, second: str) -> ValidationError:
+def two_meanings(text: str, first: str, second: str) -> ValidationError:
     """The error for a string with two meanings, which says how to write each."""
-    return ValidationError(
-        _("“%(text)s” has two meanings. Write %(first)s or %(second)s."),
-        code="ambiguous",
-        params={"text": text, "first": first, "second": second},
-    )
+    message = _("“%(text)s” has two meanings. Write %(first)s or %(second)s.")
+    parts = {"text": text, "first": first, "second": second}
+    params = {key: shorten(part, MAX_REPEATED_CHARACTERS) for key, part in parts.items()}
+    return ValidationError(message, code="ambiguous", params=params)
 
 
 def write(value: Any) -> str:
@@ -320,8 +323,8 @@ def date_and_time(moment: dt.datetime) -> str:
     return f"{moment.date()} {clock(moment.time())} {zone}"
 
 
-# -- A setting's input also accepts the following forms, in all of this app's languages, whichever
-# is active. Conditions do not, because nodes of different releases must evaluate them identically.
+# -- A setting's input also accepts the following forms, in all of this app's languages at
+# once. Conditions do not, because nodes of different releases must evaluate them identically.
 
 
 def is_empty_word(text: str) -> bool:
@@ -435,7 +438,7 @@ def _with_iso_date(text: str) -> str:
         first, second, year = match.groups()
         month, day = sorted([first.zfill(2), second.zfill(2)])
         if 0 < int(month) < int(day) <= _MONTHS:
-            raise _ambiguous(match[0], f"{year}-{month}-{day}", f"{year}-{day}-{month}")
+            raise two_meanings(match[0], f"{year}-{month}-{day}", f"{year}-{day}-{month}")
     else:
         return text
     return f"{year}-{month}-{day}{text[match.end() :]}"

@@ -1,6 +1,6 @@
 """Finds the values in one operand that looks like a list: `101,102,103`, or a row with its tabs.
 
-This is only a guess, for a warning. It has to spare values such as `9,5` and `Doe, John`.
+This is only a guess, for a warning. It must not split values such as `9,5` and `Doe, John`.
 """
 
 from __future__ import annotations

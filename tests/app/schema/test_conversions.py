@@ -114,6 +114,12 @@ def test_choice_survives_when_its_field_begins_to_coerce():
     assert setting.decode(Setting("").encode("2")) == 2
 
 
+def test_empty_text_becomes_none_only_where_that_is_a_value():
+    empty = Setting("").encode("")
+    assert Setting(1, type=int | None).decode(empty) is None
+    assert not Setting({}, type="json").can_decode(empty)
+
+
 def test_type_of_a_later_release_is_not_converted():
     assert not Setting(1).can_decode(typed_text("cents", "30"))
 
