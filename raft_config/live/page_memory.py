@@ -48,8 +48,8 @@ class Search:
     visitor: PageVisitor | None = None
     user: Any = None
     required_flags: dict[str, bool] = field(default_factory=dict)
-    earlier_reads: dict[ReadKey, ReadRecord] = field(default_factory=dict)
-    """The reads in front of the cache, as by a middleware."""
+    off: list[str] = field(default_factory=list)
+    """The settings that were switched off."""
     page_id: str = ""
     has_session: bool = False
     """Whether guests must not get the copy that this visitor renders."""
