@@ -4,6 +4,9 @@
 If possible, that is the request's own sync thread, where Django runs the view's queries too. The
 lookup then has the request's connection, with a test's transaction or a tenant's schema.
 
+CONTEXT always runs there, even if it makes no query. Trying it in the coroutine first would be
+faster, but a function that catches errors would swallow Django's refusal, and give a wrong result.
+
 Nothing in that thread may wait for the blocked loop. So a lookup
 
 - never asks a pool for a connection, because suspended requests may hold all of them;
@@ -68,7 +71,10 @@ class Lookups:
     connection, because Django would never close or renew a connection in the sync thread.
     """
 
-    def __init__(self, *, in_request: bool = False, streams: StreamGuard | None = None) -> None:
+    def __init__(
+        self, request: Any = None, *, in_request: bool = False, streams: StreamGuard | None = None
+    ) -> None:
+        self._request = request
         self._in_request = in_request
         self._streams = streams
         self._has_timed_out = False
@@ -79,7 +85,7 @@ class Lookups:
         """Call the function where it may query. Raises its errors, or TimeoutError."""
         if not _needs_thread():
             if self._streams is not None and self._streams.is_streaming:
-                return _call_sparing_connections(partial(function, *arguments), self._streams)
+                return self._call_sparing_connections(partial(function, *arguments))
             return self._call_here(function, *arguments)
         try:
             return self._hand_over(partial(function, *arguments))
@@ -128,7 +134,7 @@ class Lookups:
         return (self._in_request or connection_belongs_to_test()) and has_own_sync_thread()
 
     def _in_sync_thread(self, function: Callable[[], Result]) -> Result:
-        call = Call(partial(_call_sparing_connections, function, self._streams))
+        call = Call(partial(self._call_sparing_connections, function))
         claim = threading.Lock()  # the thread takes it to begin the call, or we do to withdraw it
         self._is_queued = True
 
@@ -150,12 +156,36 @@ class Lookups:
             return self._wait_for(call)
 
     def _in_new_thread(self, function: Callable[[], Result]) -> Result:
-        call = Call(own_connections(DEFAULT_DB_ALIAS)(function))
+        def look_up() -> Result:
+            with own_connections(DEFAULT_DB_ALIAS):
+                self._select_tenant(DEFAULT_DB_ALIAS)
+                return function()
+
+        call = Call(look_up)
         executor: Any = _NewThread()  # asgiref's annotation asks for a ThreadPoolExecutor
         async_call = sync_to_async(call.__call__, thread_sensitive=False, executor=executor)
         with closing(async_call()) as coroutine:
             _submit(coroutine)
             return self._wait_for(call)
+
+    def _call_sparing_connections(self, function: Callable[[], Result]) -> Result:
+        """Use a connection of our own, rather than take a pooled one or open one for a stream."""
+        streams = self._streams
+        with ExitStack() as stack:
+            for alias, entry in connections.settings.items():
+                should_spare = has_pool(entry) or (streams and streams.should_spare(alias))
+                if should_spare and connections[alias].connection is None:
+                    stack.enter_context(own_connection(alias))
+                    self._select_tenant(alias)
+            return function()
+
+    def _select_tenant(self, alias: str) -> None:
+        """Do for a connection of our own what the middleware of django-tenants does."""
+        connection: Any = connections[alias]
+        if alias == DEFAULT_DB_ALIAS and hasattr(connection, "set_tenant"):
+            tenant = getattr(self._request, "tenant", None)
+            if tenant is not None:
+                connection.set_tenant(tenant)
 
     def _wait_for(self, call: Call[Result]) -> Result:
         seconds = AFTER_TIMEOUT_SECONDS if self._has_timed_out else LOOKUP_SECONDS
@@ -230,15 +260,3 @@ def _is_tied_to_event_loop(error: Exception) -> bool:
     if isinstance(error, AttributeError):
         return issubclass(type(error.obj), threading.local)
     return "event loop" in str(error)  # asyncio has no class for this error
-
-
-def _call_sparing_connections(
-    function: Callable[[], Result], streams: StreamGuard | None
-) -> Result:
-    """Use a connection of our own, rather than take one from a pool or open one for a stream."""
-    with ExitStack() as stack:
-        for alias, entry in connections.settings.items():
-            should_spare = has_pool(entry) or (streams is not None and streams.should_spare(alias))
-            if should_spare and connections[alias].connection is None:
-                stack.enter_context(own_connection(alias))
-        return function()

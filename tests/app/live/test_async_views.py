@@ -14,6 +14,7 @@ from django.contrib.auth.backends import ModelBackend
 from django.contrib.auth.middleware import AuthenticationMiddleware, get_user
 from django.contrib.auth.models import AnonymousUser, Group, User
 from django.contrib.sessions.backends.db import SessionStore
+from django.db import connections
 from django.http import HttpResponse
 from django.utils.functional import SimpleLazyObject
 
@@ -280,6 +281,26 @@ def test_read_does_not_wait_for_a_busy_thread(serve, threads, server, monkeypatc
 
     own_name = serve(view, server=server)
     assert [thread.name for thread in threads] == ["raft-query", "raft-query", own_name]
+
+
+@pytest.mark.parametrize("reason", ["has_pool", "busy thread"])
+def test_extra_connection_gets_the_tenant_of_django_tenants(give_flag, serve, monkeypatch, reason):
+    """`tests/system/e2e/test_tenants.py` has the real package."""
+
+    async def view(request):
+        request.tenant = "bakery"
+        return config.BETA
+
+    def set_tenant(self, tenant):
+        self.tenant = tenant
+
+    monkeypatch.setattr(type(connections["default"]), "set_tenant", set_tenant, raising=False)
+    if reason == "has_pool":
+        monkeypatch.setattr(hand_over, "has_pool", lambda _entry: True)
+    else:
+        monkeypatch.setattr(hand_over, "has_own_sync_thread", lambda: False)
+    give_flag("shop is bakery", CONTEXT=lambda _: {"shop": connections["default"].tenant})
+    assert serve(view, server=under_asgi) is True
 
 
 def test_read_in_a_test_waits_for_the_only_thread_that_sees_its_data(serve, threads, monkeypatch):

@@ -195,6 +195,9 @@ with schema_context("bakery"):
     User.objects.create(username="ada").groups.create(name="beta")
 for name in ("bakery", "florist"):
     print("page", Client().get("/first", headers={"host": name}).text)
+hand_over.has_own_sync_thread = lambda: False  # as if it were busy
+hand_over.LOOKUP_SECONDS = 60
+print("page", Client().get("/first", headers={"host": "bakery"}).text)
 """
     said = site.python(async_pages).splitlines()
-    assert [line for line in said if line.startswith("page")] == ["page 500", "page 20"]
+    assert [line for line in said if line.startswith("page")] == ["page 500", "page 20", "page 500"]
