@@ -86,7 +86,7 @@ class Container(ProjectFolder):
 
 
 class Command(Container):
-    """It has no receiver, so nothing asks the database between its reads."""
+    """It has no receiver, so it keeps no connection between its reads."""
 
     listens = False
 

@@ -21,6 +21,22 @@ def test_postgresql_reports_a_change_without_any_poll(site):
         eventually(lambda: command.do("config.COUNTER") == -number - 1)  # noqa: B023
 
 
+@pytest.mark.parametrize("driver", ["psycopg", "pymysql"])
+def test_idle_command_has_the_latest_values_during_a_restart(site):
+    command = site.start(Command, times={"idle.IDLE_POLL_SECONDS": 2})
+    assert command.do("config.SALE") is True
+    site.switch_off()
+    index = site.editor.do("config.meta.index")
+    eventually(lambda: command.do("index_without_reading()") == index)
+    site.wait_for_connections(0)
+    site.server.stop()
+    try:
+        eventually(lambda: command.said("log", "uses its last values"))
+        assert command.do("config.SALE") is False
+    finally:
+        site.server.start()
+
+
 @pytest.mark.parametrize("driver", ["psycopg"])
 def test_nobody_listens_behind_pgbouncer_and_changes_arrive(site):
     port = site.start_pooler("transaction", places=1)

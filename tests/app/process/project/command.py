@@ -23,6 +23,13 @@ from .apps import probe  # noqa: E402 - likewise
 pool = ThreadPoolExecutor(4)
 
 
+def index_without_reading():
+    from raft_config.process.refresher import refreshers  # noqa: PLC0415 - not in old releases
+
+    (refresher,) = refreshers.values()
+    return refresher._loader.stored.version
+
+
 def probes():
     return list(pool.map(lambda _: probe(), range(4)))
 
