@@ -15,7 +15,6 @@ from __future__ import annotations
 
 import logging
 import os
-import threading
 import time
 from functools import lru_cache
 
@@ -100,8 +99,8 @@ def drive_or_raise(node: Node, seconds: float, *, as_standby: bool = False) -> N
     resume_if_missed(node)
     if not as_standby:
         resume_after_other_driver(node)
-    # Only the driver asks JOIN to add a new node. Until it runs, an operator can add the node by
-    # hand, and decide whether it gets a vote.
+    # Only the driver sends a new node's request to JOIN. Until it runs, an operator can add the
+    # node by hand, and decide whether it gets a vote.
     waits_for_driver = as_standby and node.config.join and not node.state.configuration.members
     if not waits_for_driver:
         join_cluster()
@@ -121,7 +120,6 @@ class StandbyDriver:
 
     def __init__(self) -> None:
         self._pid = 0
-        self._thread: threading.Thread | None = None
         self._is_driver = False
         """With `DRIVER = "web"`: whether this process drove last, and so continues at once."""
 
@@ -134,7 +132,7 @@ class StandbyDriver:
         is_wanted = config.standby_driver and config.engine != ETCD
         if is_wanted and self._pid != os.getpid() and may_work_in_background():
             self._pid = os.getpid()
-            self._thread = start_thread("raft-standby", self._run)
+            start_thread("raft-standby", self._run)
 
     def _run(self) -> None:
         while True:
@@ -192,7 +190,7 @@ class StandbyDriver:
         state = query_committed(node.config, node.storage.load) or node.state
         due_in = node.due_in(state)
         if due_in > -grace:
-            # Only a poll tells `load_changes` what that machine has applied.
+            # Without a poll, `load_changes` would miss what that machine has applied.
             refresher_of(node.config).poll_result(waits=False)
             return min(due_in, node.longest_sleep_seconds) + grace
         drive_or_raise(node, TAKEOVER_SECONDS, as_standby=True)

@@ -73,7 +73,7 @@ class TimedWork:
         self._has_served = False
 
     def leave_to_child(self) -> None:
-        """After a fork, in the parent: stop, unless it has served a request. It never will."""
+        """After a fork, in the parent: stop if it has had no request, as a main process has not."""
         if self._worker is not None and not self._has_served:
             self._worker.remove(self.do_what_is_due)
 

@@ -100,8 +100,8 @@ class PollConnection:
     def seconds_left(self) -> float:
         """How long the connection may still stay idle; 0 or less if it has to be closed."""
         django = self._django
-        is_sound = django.connection is not None and not has_failed(django)
-        if not (self._is_worth_keeping and is_sound and self._pid == os.getpid()):
+        is_usable = django.connection is not None and not has_failed(django)
+        if not (self._is_worth_keeping and is_usable and self._pid == os.getpid()):
             return 0.0
         return min(self._used_at, self.renew_at) + UNUSED_SECONDS - time.monotonic()
 

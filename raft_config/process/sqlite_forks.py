@@ -96,7 +96,7 @@ class ConnectionGuard:
         return {"factory": partial(WatchedConnection, self._note_use), **self._connection_params()}
 
     def _note_use(self) -> None:
-        """Nothing tells when a use without Django ends, and closing during it crashes Python."""
+        """A use without Django has no known end, and closing the connection then crashes Python."""
         if not forks.fork_gate.is_in_use(self._resource):
             self._hold_until_closed()
 

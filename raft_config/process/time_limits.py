@@ -79,7 +79,7 @@ class OverdueCalls:
         self.given_up_at[call] = time.monotonic()
         self.latest = call
 
-    def patience(self, seconds: float) -> float:
+    def wait_seconds(self, seconds: float) -> float:
         """How long to wait for another call. Raises OverdueError if none may be started."""
         for call in [*self.given_up_at]:
             if call.done.is_set():
@@ -114,7 +114,7 @@ class TimeLimits:
             return work()
         with self._lock:
             overdue = self._overdue.setdefault(kind, OverdueCalls())
-            seconds = overdue.patience(seconds)
+            seconds = overdue.wait_seconds(seconds)
         call = self.begin(work)
         if call is None:
             return work()

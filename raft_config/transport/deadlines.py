@@ -2,12 +2,12 @@
 
 A network or a proxy can deliver a request long after its timeout. By then the caller may have made
 another change, which the late one would overwrite. So the request has a deadline, and the leader
-refuses it after that, whatever kind of command it carries.
+refuses it after that, for every kind of command.
 
 The deadline is a time of the leader's clock, which each reply shows. So the clocks need not agree.
 
 Both are headers outside the signature, because an earlier release would refuse a new field, or a
-signature over more headers. Who can alter them can already drop a request, or delay it.
+signature over more headers. An attacker who can alter them can already drop or delay a request.
 """
 
 from __future__ import annotations

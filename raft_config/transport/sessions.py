@@ -161,10 +161,10 @@ def classify_failure(error: Exception) -> tuple[type[PeerError], BaseException]:
     if isinstance(cause, urllib3_errors.ReadTimeoutError):
         return PeerSilentError, cause
     # A certificate file cannot be read. For a missing one, `requests` raises a plain OSError.
-    is_of_a_file = isinstance(cause, _FILE_ERRORS) or type(error) is OSError
+    is_file_error = isinstance(cause, _FILE_ERRORS) or type(error) is OSError
     is_broken = any(symptom in str(cause) for symptom in _BROKEN_TLS)
-    is_of_certificates = isinstance(error, SSLError) and not is_broken
-    if is_of_a_file or is_of_certificates or isinstance(error, ValueError):
+    is_tls_error = isinstance(error, SSLError) and not is_broken
+    if is_file_error or is_tls_error or isinstance(error, ValueError):
         return PeerRejectedError, cause
     return PeerUnavailableError, cause
 

@@ -47,10 +47,10 @@ def test_any_request_to_the_web_server_starts_the_standby(node, client, rf, monk
 @pytest.mark.parametrize("is_on", [True, False])
 def test_standby_can_be_turned_off(raft_settings, set_raft_config, monkeypatch, is_on):
     set_raft_config(raft_settings, STANDBY_DRIVER=is_on)
-    monkeypatch.setattr(StandbyDriver, "_run", lambda _: None)
-    driver = StandbyDriver()
-    driver.start()
-    assert (driver._thread is not None) == is_on
+    started = []
+    monkeypatch.setattr("raft_config.background.driver.start_thread", lambda *_: started.append(1))
+    StandbyDriver().start()
+    assert bool(started) == is_on
 
 
 def test_standby_does_nothing_while_the_driver_works(leader, standby, monkeypatch):
