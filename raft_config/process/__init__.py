@@ -12,7 +12,6 @@ Each process has one `Refresher`. It gives four guarantees, in every thread and 
 
 Each of the app's `connections` belongs to one thread, which opens, uses and closes it. Only the
 `poller` keeps its connection open. Higher layers add jobs to the `worker`, for timed work and for
-listeners. It also polls for an `idle` process. `queries` lists the ways to run a query. `threads`
-and `forks` handle the differences between web servers, and `sqlite_forks` keeps our connections to
-SQLite out of a forked child.
+listeners. `queries` lists the ways to run a query. `threads` and `forks` handle the differences
+between web servers, and `sqlite_forks` keeps our connections to SQLite out of a forked child.
 """

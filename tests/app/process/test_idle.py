@@ -11,8 +11,8 @@ from django.db import OperationalError
 from raft_config import compat, config
 from raft_config.background.timed_work import TimedWork
 from raft_config.exceptions import UnavailableError
-from raft_config.process import idle
 from raft_config.process import refresher as module
+from raft_config.process.worker import IDLE_POLL_SECONDS, UNCHECKED_SECONDS, IdlePolls
 
 from ...support.peers import PATIENCE_SECONDS, eventually
 from ...support.project import Project
@@ -21,14 +21,14 @@ from .stand_in import be_a_new_process, change_in_another_container, fall_silent
 
 pytestmark = pytest.mark.django_db(transaction=True)
 
-PLAN_NEXT = idle.IdlePolls.plan_next
+PLAN_NEXT = IdlePolls.plan_next
 FAILURES = ["refused", "database is locked", "no such table: raft_config_node"]
 
 
 @pytest.fixture
 def database(database, monkeypatch):
     """With the idle polls that other tests do without."""
-    monkeypatch.setattr(idle.IdlePolls, "plan_next", PLAN_NEXT)
+    monkeypatch.setattr(IdlePolls, "plan_next", PLAN_NEXT)
     let_a_second_pass()
     assert config.LIMIT == 20
     return database
@@ -42,18 +42,18 @@ def let_time_pass(seconds):
 
 def be_idle():
     """Skip the longest pause, and wait for the poll after it. No connection stays open."""
-    let_time_pass(idle.IDLE_POLL_SECONDS)
+    let_time_pass(IDLE_POLL_SECONDS)
     checked_at = refresher().idle_polls.checked_at
     worker = refresher().worker
     for job in [*worker.jobs]:
-        worker.jobs[job] -= idle.IDLE_POLL_SECONDS
+        worker.jobs[job] -= IDLE_POLL_SECONDS
     worker.wake()
     eventually(lambda: refresher().idle_polls.checked_at > checked_at and not pollers())
     let_a_second_pass()
 
 
 def be_frozen():
-    let_time_pass(2 * idle.UNCHECKED_SECONDS)
+    let_time_pass(2 * UNCHECKED_SECONDS)
 
 
 def watchers():
@@ -84,7 +84,7 @@ def test_idle_worker_keeps_its_values_however_long_the_outage_lasts(database):
 
 
 def test_sleeping_thread_wakes_up_to_retry_a_silent_database(database, monkeypatch):
-    monkeypatch.setattr(idle, "IDLE_POLL_SECONDS", 3600)
+    monkeypatch.setattr("raft_config.process.worker.IDLE_POLL_SECONDS", 3600)
     be_idle()
     fall_silent(database, monkeypatch)
     database.answers.set()
@@ -174,7 +174,7 @@ def test_parent_and_child_both_poll_after_a_fork(database, monkeypatch):
     (before,) = eventually(lambda: len(watchers()) == 1 and watchers())
     if not (child := os.fork()):
         (begins_at,) = refresher().worker.jobs.values()
-        is_planned = begins_at <= time.monotonic() + idle.IDLE_POLL_SECONDS
+        is_planned = begins_at <= time.monotonic() + IDLE_POLL_SECONDS
         os._exit(0 if is_planned and watchers() else 1)
     assert os.waitpid(child, 0)[1] == 0
     eventually(lambda: not before.is_alive())

@@ -23,7 +23,7 @@ def test_postgresql_reports_a_change_without_any_poll(site):
 
 @pytest.mark.parametrize("driver", ["psycopg", "pymysql"])
 def test_idle_command_has_the_latest_values_during_a_restart(site):
-    command = site.start(Command, times={"idle.IDLE_POLL_SECONDS": 2})
+    command = site.start(Command, times={"worker.IDLE_POLL_SECONDS": 2})
     assert command.do("config.SALE") is True
     site.switch_off()
     index = site.editor.do("config.meta.index")
