@@ -18,8 +18,8 @@ from raft_config.testing import override_config
 EVE = User(pk=1, username="eve", is_staff=True)
 
 
-class NotInGeoDatabaseError(Exception):
-    pass
+class NotInGeoDatabaseError(RuntimeError):
+    """Like that of geoip2."""
 
 
 def raising(error):
@@ -145,6 +145,14 @@ def test_first_rule_that_would_fail_for_guests_is_refused(
     config.PRICE = Conditional(10, {"staff": 5})
     with pytest.raises(ValidationError, match=r"country would make pages fail.+NotInGeoDatabase"):
         config.PRICE = Conditional(10, {"staff": 5, "country is CH": 7})
+
+
+def test_context_that_needs_a_middleware_to_activate_its_tenant_may_get_a_rule(
+    transactional_db, update_raft_config
+):
+    update_raft_config(CONTEXT=raising(RuntimeError("no shop is active")))
+    config.PRICE = Conditional(11, {"shop is tea": 7})
+    assert config.base_value("PRICE") == 11
 
 
 def test_rule_that_exists_can_still_be_edited(transactional_db, update_raft_config):
