@@ -29,8 +29,8 @@ from django.utils import dateparse, timezone, translation
 from django.utils.duration import duration_string
 from django.utils.translation import gettext_lazy as _
 
+from .. import schema  # `shortening` is loaded only for an error
 from ..exceptions import noop
-from .shortening import shorten
 from .strict_json import MAX_INTEGER
 
 Moment = TypeVar("Moment", dt.date, dt.time, dt.datetime)
@@ -270,7 +270,7 @@ def two_meanings(text: str, first: str, second: str) -> ValidationError:
     """The error for a string with two meanings, which says how to write each."""
     message = _("“%(text)s” has two meanings. Write %(first)s or %(second)s.")
     parts = {"text": text, "first": first, "second": second}
-    params = {key: shorten(part, MAX_REPEATED_CHARACTERS) for key, part in parts.items()}
+    params = {key: schema.shorten(part, MAX_REPEATED_CHARACTERS) for key, part in parts.items()}
     return ValidationError(message, code="ambiguous", params=params)
 
 
