@@ -19,11 +19,11 @@ class OverdueNote(NamedTuple):
 def overdue_note(user: Any) -> OverdueNote | None:
     """The note for the top of a page; None while visitors get the stored values."""
     loaded = in_force()
-    if not loaded.foreseen:
+    if not loaded.predicted:
         return None
     values = []
     for name, setting in permissions.viewable(user).items():
-        if name in loaded.foreseen:
+        if name in loaded.predicted:
             state = setting_state_of(name, loaded.stored)
             values.append((label_of(name), brief(setting, state.in_force)))
     return OverdueNote(values)

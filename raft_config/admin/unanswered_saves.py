@@ -84,7 +84,7 @@ def has_unanswered_save(request: HttpRequest) -> bool:
 
 
 def forget(request: HttpRequest) -> None:
-    """Clear the record, because the user is being told the outcome of their last save."""
+    """Clear the record, because the next page shows the outcome of the last save."""
     request.session.pop(SESSION_KEY, None)
 
 

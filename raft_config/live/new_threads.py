@@ -1,7 +1,7 @@
 """Keeps a request's visitor and pinned version out of the threads that it starts.
 
 On free-threaded Python, a new thread inherits the context of `Thread.start`. A pool starts its
-threads within whichever request first needs one, and they would read for that visitor for good.
+threads within the first request that needs one, and they would always read for that visitor.
 """
 
 from __future__ import annotations

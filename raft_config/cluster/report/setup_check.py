@@ -49,7 +49,7 @@ def _other_node_ids(observed: Observation, answered: dict[str, Facts]) -> Iterat
     nodes = {observed.config.node_id: observed.own, **answered}
     for node_id, facts in nodes.items():
         if facts.node_id != node_id:
-            owner = nodes.get(facts.node_id, observed.namesake)
+            owner = nodes.get(facts.node_id, observed.same_id_peer)
             is_second_copy = owner and owner.node_id == facts.node_id and not owner.is_blank
             remedy = ""
             if facts.is_blank and facts.members == (facts.node_id,):

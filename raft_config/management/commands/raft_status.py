@@ -110,7 +110,7 @@ def as_lines(cluster: ClusterOverview) -> list[str]:
 
 def _overdue_names(loaded: Loaded) -> list[str]:
     """The settings in which this node follows its schedule by itself."""
-    return [name for name in loaded.declared if name in loaded.foreseen]
+    return [name for name in loaded.declared if name in loaded.predicted]
 
 
 def _overdue_values(loaded: Loaded) -> dict[str, Any]:

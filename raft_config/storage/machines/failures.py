@@ -2,7 +2,7 @@
 
 The class of a database error is not enough: PostgreSQL raises OperationalError both for a full disk
 and for a string that is too long for an index. So the error code is used. When in doubt the node
-halts, which loses nothing, whereas a wrong answer would make the nodes diverge for good.
+halts, which loses nothing, whereas a wrong answer would make the nodes diverge permanently.
 """
 
 from __future__ import annotations

@@ -132,7 +132,7 @@ def give_up_on_leader():
 def let_grace_pass(monkeypatch):
     monkeypatch.setattr(overdue, "GRACE_SECONDS", 0.0)
     monkeypatch.setattr(overdue, "longest_silence", lambda _timing: 0.0)
-    monkeypatch.setattr(overdue.Outlook, "_is_clock_settled", lambda *_: True)
+    monkeypatch.setattr(overdue.Predictor, "_is_clock_settled", lambda *_: True)
 
 
 def run(*words):
@@ -167,15 +167,15 @@ def test_leader_gets_a_few_seconds(go_to):
 
 
 @pytest.mark.parametrize(
-    ("silent_seconds", "rest_seconds", "is_foreseen"),
+    ("silent_seconds", "rest_seconds", "is_predicted"),
     [(0.1, 0, False), (7, 0, True), (7, 8, False), (20, 8, True)],
 )
-def test_node_that_hears_a_leader_waits(go_to, silent_seconds, rest_seconds, is_foreseen):
+def test_node_that_hears_a_leader_waits(go_to, silent_seconds, rest_seconds, is_predicted):
     config.set("ON_SALE", True, apply_at=at(0))
     give_up_on_leader()
     go_to(1, can_write=True)
     with follower(silent_seconds=silent_seconds, rest_seconds=rest_seconds):
-        assert config.ON_SALE is is_foreseen
+        assert config.ON_SALE is is_predicted
 
 
 @pytest.mark.parametrize("had_given_up", [False, True])
@@ -285,7 +285,7 @@ def test_old_value_does_not_return_with_the_leader(go_to):
         assert (config.ON_SALE, config.FEE) == (True, 150)
 
 
-def test_change_that_arrives_while_the_node_catches_up_is_not_foreseen(go_to, monkeypatch):
+def test_change_that_arrives_while_the_node_catches_up_is_not_predicted(go_to, monkeypatch):
     config.set("ON_SALE", True, apply_at=at(0))
     monkeypatch.setattr(get_node(), "propose_due_changes", lambda _state: None)
     go_to(5)
@@ -308,7 +308,7 @@ def test_expired_value_does_not_return_while_the_node_catches_up(go_to, monkeypa
         assert config.FEE == 150
 
 
-def test_node_that_has_never_caught_up_foresees_nothing(go_to):
+def test_node_that_has_never_caught_up_predicts_nothing(go_to):
     config.set("ON_SALE", True, apply_at=at(0))
     go_to(1)
     replaying = replace(latest(), has_caught_up=False)
@@ -316,7 +316,7 @@ def test_node_that_has_never_caught_up_foresees_nothing(go_to):
         assert cache.in_force() is replaying
 
 
-def test_test_of_a_project_foresees_nothing(go_to, monkeypatch):
+def test_test_of_a_project_predicts_nothing(go_to, monkeypatch):
     monkeypatch.setattr(cache, "may_work_in_background", lambda: False)
     config.set("ON_SALE", True, apply_at=at(0))
     go_to(1)
@@ -385,7 +385,7 @@ def test_schedule_is_followed_without_the_database(go_to, signals):
     assert signals[-1] == ("FEE", 150, "expiry")
 
 
-def test_coroutine_foresees_too(go_to):
+def test_coroutine_predicts_too(go_to):
     async def read():
         return config.ON_SALE
 
@@ -516,7 +516,7 @@ def test_exports_and_differences_have_the_stored_values():
 
 
 @pytest.mark.usefixtures("outage")
-def test_write_of_the_foreseen_value_is_stored():
+def test_write_of_the_predicted_value_is_stored():
     config.set("FEE", 4711)
     assert latest().values["FEE"] == 4711
 
