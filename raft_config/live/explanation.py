@@ -151,7 +151,6 @@ def explain_conditions(name: str, conditional: Conditional, visitor: Visitor) ->
     with pinned() as loaded:
         salt = loaded.salt_for(name, conditional)
         conditional = with_visible_lists(conditional, visitor)
-    visitor.has_failed = False  # the failure may have been that of another setting
     deciding, value = visitor.decide(name, conditional, salt)
     try:
         with for_everybody():  # as in `decide`

@@ -28,7 +28,7 @@ from concurrent.futures import Executor, Future
 from contextlib import ExitStack, closing, suppress
 from contextvars import Context, copy_context
 from functools import partial
-from typing import TYPE_CHECKING, Any, Final, TypeVar
+from typing import Any, Final, TypeVar
 
 from asgiref.sync import sync_to_async
 from django.core.exceptions import SynchronousOnlyOperation
@@ -44,9 +44,7 @@ from ..conf.isolation import connection_belongs_to_test, waits_longer
 from ..conf.problem_log import OngoingProblems
 from ..process.connections import has_pool, own_connection, own_connections
 from ..process.threads import Call, has_green_threads, start_thread, wait
-
-if TYPE_CHECKING:
-    from .streams import StreamGuard
+from .streams import StreamGuard
 
 logger = logging.getLogger("raft_config")
 
@@ -72,11 +70,12 @@ class Lookups:
     """
 
     def __init__(
-        self, request: Any = None, *, in_request: bool = False, streams: StreamGuard | None = None
+        self, request: Any, *, in_request: bool = False, is_streaming: bool = False
     ) -> None:
         self._request = request
         self._in_request = in_request
-        self._streams = streams
+        may_stream = is_streaming or (in_request and hasattr(request, "scope"))
+        self.streams = StreamGuard(request, is_streaming=is_streaming) if may_stream else None
         self._has_timed_out = False
         self._is_queued = False
         """Whether the request's thread has yet to get to the last lookup, even a withdrawn one."""
@@ -84,7 +83,7 @@ class Lookups:
     def call(self, function: Callable[..., Result], *arguments: Any) -> Result:
         """Call the function where it may query. Raises its errors, or TimeoutError."""
         if not _needs_thread():
-            if self._streams is not None and self._streams.is_streaming:
+            if self.streams is not None and self.streams.is_streaming:
                 return self._call_sparing_connections(partial(function, *arguments))
             return self._call_here(function, *arguments)
         try:
@@ -105,9 +104,9 @@ class Lookups:
             return self.call(function, *arguments)
 
     def _call_here(self, function: Callable[..., Result], *arguments: Any) -> Result:
-        if self._streams is None:
+        if self.streams is None:
             return function(*arguments)
-        return self._streams.call(partial(function, *arguments))
+        return self.streams.call(partial(function, *arguments))
 
     def _hand_over(self, function: Callable[[], Result]) -> Result:
         _log_missing_names()
@@ -170,7 +169,7 @@ class Lookups:
 
     def _call_sparing_connections(self, function: Callable[[], Result]) -> Result:
         """Use a connection of our own, rather than take a pooled one or open one for a stream."""
-        streams = self._streams
+        streams = self.streams
         with ExitStack() as stack:
             for alias, entry in connections.settings.items():
                 should_spare = has_pool(entry) or (streams and streams.should_spare(alias))

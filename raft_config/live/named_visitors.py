@@ -7,7 +7,6 @@ value. The built-in attributes never raise: a user who is given only by name is 
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Collection, Mapping
 from functools import cache
 from typing import Any
@@ -89,24 +88,23 @@ def _deciding_attributes(
     others = Conditional(conditional.value).with_rules(conditional.skipping(unknown).rules)
     deciding, usual = case_skipping_missing(others, visitor, salt)
     needed: set[str] = set()
-    share_ends: defaultdict[str, float] = defaultdict(float)  # if all shares so far count
+    shares = sum(condition.share or 0 for _text, condition, _value in conditional.rules)
     for text, condition, value in conditional.rules:
         if text == deciding:
             break
-        share_ends[condition.share_of] += condition.share or 0
         # A share matters even with the usual value, because it moves the shares after it.
         is_harmless = condition.share is None and is_same(value, usual)
         if is_harmless or condition.attributes.isdisjoint(unknown):
             continue
-        if _may_hold(condition, visitor, salt, unknown, share_ends[condition.share_of]):
+        if _may_hold(condition, visitor, salt, unknown, shares):
             needed |= condition.attributes & unknown
     return needed
 
 
 def _may_hold(
-    condition: Condition, visitor: Visitor, salt: str, unknown: frozenset[str], end: float
+    condition: Condition, visitor: Visitor, salt: str, unknown: frozenset[str], shares: float
 ) -> bool:
-    """Whether the known attributes leave the condition open. Its share ends at `end` at most."""
+    """Whether the known attributes leave the condition open. `shares` is the sum of all shares."""
     clauses = (clause for clause in condition.comparisons if clause.attribute not in unknown)
     try:
         if not all(clause.holds(visitor) for clause in clauses):
@@ -114,7 +112,7 @@ def _may_hold(
         if condition.share is None or condition.share_of in unknown:
             return True
         is_for_all = condition.share == ALL and not condition.share_of
-        return is_for_all or condition.visitor_position(visitor, salt) < end
+        return is_for_all or condition.visitor_position(visitor, salt) < shares
     except NoValueError:
         return False
 

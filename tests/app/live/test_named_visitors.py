@@ -67,6 +67,14 @@ def test_read_names_the_attribute_that_it_needs(monkeypatch, rules, known, missi
             _ = reader.PRICE
 
 
+def test_share_is_needed_if_it_may_move_the_user_into_a_later_one():
+    names = (f"user{number}" for number in range(999))
+    with price({"10 %": 1, "10.1 %": 2}):
+        name = next(name for name in names if config.context(user=name).PRICE == 2)
+    with price({"plan is pro and 10 %": 10, "10 %": 7}), pytest.raises(UnavailableError):
+        _ = config.context(user=name).PRICE
+
+
 def test_async_code_and_templates_get_the_error_too():
     async def task():
         return config.context(user=BOB).PRICE
