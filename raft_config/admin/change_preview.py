@@ -205,12 +205,22 @@ class ChangePreview(EffectsInWords):
     """The effects of a plan with its start and end, given what is already scheduled."""
 
     def __init__(
-        self, plan: ChangePlan, period: Period, stored: Mapping[str, Value], user: object
+        self,
+        plan: ChangePlan,
+        period: Period,
+        stored: Mapping[str, Value],
+        user: object,
+        *,
+        shows_end: bool = False,
     ) -> None:
+        """`shows_end` if the form had the end of a temporary value, which the user may remove."""
         self.plan = replace(plan, **period._asdict())
         self.period = period
         self.user = user
         differences, consequences = self.plan.effects(user, WORDING, Present(stored))
+        for place, consequence in enumerate(consequences):
+            if consequence.kind is ConsequenceKind.END_DROPPED and not shows_end:
+                consequences[place] = replace(consequence, needs_review=True)
         super().__init__(differences, consequences, period)
         self.differences = differences
 

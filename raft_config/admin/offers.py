@@ -12,16 +12,17 @@ from django.utils.translation import gettext as _
 from django.utils.translation import ngettext
 
 from .. import history
-from ..exceptions import ConflictError, InvalidCommandError, NotPendingError
+from ..exceptions import ConflictError, InvalidCommandError
 from ..history.states import current_state
 from ..rollouts.changes import TAKE_BACK, plan_action
 from ..schema import label_of
 from ..state_machine import Value
-from ..writing.forecasting.consequences import Consequence, ConsequenceKind, Effects
+from ..writing.forecasting.consequences import Consequence, ConsequenceKind
 from ..writing.forecasting.trial import Present
-from ..writing.planning.later_edits import later_edits, with_later_edits
+from ..writing.planning.keeping_both import keep_both
 from ..writing.planning.overlaps import as_correction
 from ..writing.planning.plan import ChangePlan
+from ..writing.planning.rescheduling import Rescheduling
 from ..writing.planning.schedule_changes import Replacement, utc_datetime
 from .change_preview import ChangePreview, without_repetitions, without_replaced
 from .saving import WITHOUT_APPROVAL
@@ -89,32 +90,32 @@ def interpretation_offers(
 
 def offers_for(preview: ChangePreview) -> list[Offer]:
     """The alternatives to saving the change as it is."""
-    return [*_same_edit_offers(preview), *_overlap_offers(preview), *_take_back_offers(preview)]
+    return [*_keep_both_offers(preview), *_overlap_offers(preview), *_take_back_offers(preview)]
 
 
-def _same_edit_offers(preview: ChangePreview) -> list[Offer]:
-    """The offer to repeat an edit of names in the scheduled changes that would undo it."""
-    edits = later_edits(Effects(preview.differences, preview.consequences), preview.user)
-    if not edits:
+def _keep_both_offers(preview: ChangePreview) -> list[Offer]:
+    """The offer that keeps both this edit and the scheduled or temporary parts of the value."""
+    kept = keep_both(preview.plan, preview.consequences, preview.user)
+    if kept is None:
         return []
-    try:
-        plan = with_later_edits(preview.plan, edits)
-    except (InvalidCommandError, NotPendingError):  # one of them has started just now
-        return []
-    label = ngettext(
-        "Save, and make the same edit in the scheduled change",
-        "Save, and make the same edit in the scheduled changes",
-        len(plan.parts),
-    )
+    end = kept.plan.expires_at
+    schedule_ids = list(kept.plan.parts) if isinstance(kept.plan, Rescheduling) else []
+    if kept.plan.returns and end:
+        label = _("Save, and let the temporary value end as planned (%s)")
+        label %= WORDING.time(end.timestamp())
+    elif kept.plan.values != preview.plan.values:
+        label = _("Save, and keep the earlier change too")
+    else:
+        label = ngettext(
+            "Save, and make the same edit in the scheduled change",
+            "Save, and make the same edit in the scheduled changes",
+            len(schedule_ids),
+        )
     scheduled = []
-    for schedule_id, part in sorted(plan.parts.items(), key=lambda item: item[1].row.apply_at):
-        steps = [
-            coming_step(edit.name, edit.span.state.value_text, edit.text)
-            for edit in edits
-            if edit.span.schedule_id == schedule_id
-        ]
-        scheduled.append((_("From %s") % WORDING.time(part.row.apply_at), steps))
-    return [Offer(f"edit {list(plan.parts)}", label, plan, scheduled=scheduled)]
+    for at, edits in sorted(kept.edits.items()):
+        steps = [coming_step(*edit) for edit in edits]
+        scheduled.append((_("From %s") % WORDING.time(at), steps))
+    return [Offer(f"edit {schedule_ids}", label, kept.plan, scheduled=scheduled)]
 
 
 def _take_back_offers(preview: ChangePreview) -> list[Offer]:

@@ -178,6 +178,10 @@ class Timeline:
         plans = [span for span in self.changes if span.schedule_id]
         return sorted([*plans, *self.waiting], key=lambda span: span.start or 0)
 
+    def span_at(self, at: float) -> Span:
+        """The one of `changes` that is in force at this time."""
+        return self.changes[bisect_right(self.changes, at, key=lambda span: span.end or math.inf)]
+
     def after(self, span: Span) -> list[Span]:
         """The non-empty spans that follow `span` in `changes`; none if it is not in `changes`."""
         for position, other in enumerate(self.changes):

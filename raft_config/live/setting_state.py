@@ -14,7 +14,7 @@ from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import cached_property
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from django.utils.translation import gettext as _
 
@@ -51,6 +51,9 @@ from ..state_machine import (
     is_off,
 )
 from .rollout import Rollout
+
+if TYPE_CHECKING:
+    from ..schema.parts import Parts
 
 
 class End(NamedTuple):
@@ -165,6 +168,12 @@ class SettingState:
             with suppress(SchemaError):
                 fields = unknown_fields_in(self.value_text)
         return Conditional(self.value, unknown_fields=fields)
+
+    @cached_property
+    def parts(self) -> Parts:
+        from ..schema.parts import Parts  # noqa: PLC0415 - a process that only reads needs none
+
+        return Parts(self.whole, has_order=not (self.setting and self.setting.segment))
 
     @property
     def given(self) -> Any:

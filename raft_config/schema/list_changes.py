@@ -93,13 +93,6 @@ class ListChange:
         places += zip(old_end, new_end, strict=True)
         return places
 
-    def applied_to(self, items: Sequence[Any]) -> list[Any]:
-        """Add and remove the same members in another version. New ones go to its end."""
-        removed = set(map(key_of, self.removed))
-        kept = [item for item in items if key_of(item) not in removed]
-        present = set(map(key_of, kept))
-        return kept + [item for item in self.added if key_of(item) not in present]
-
     @cached_property
     def _origins(self) -> dict[int, int]:
         """For each item that stays in the middle part: its old index, by its new one."""

@@ -12,6 +12,7 @@ change.
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping
+from dataclasses import replace
 from functools import cached_property
 from typing import Any, Final, cast
 
@@ -22,13 +23,12 @@ from django.utils.translation import gettext_lazy as _
 from ...forms.inputs import field_of, is_untouched, with_plain_line_ends
 from ...forms.shown import Shown, decode_shown, dump_shown, load_shown, shown_state
 from ...forms.unreadable import would_lose_rules
-from ...history.states import current_states
 from ...live.setting_state import setting_state_of, state_in
 from ...schema import Conditional, Setting
 from ...state_machine import Value
 from ...writing.forecasting.differences import text_to_show
+from ...writing.planning.keeping_both import merged_edits
 from ...writing.planning.plan import ChangePlan
-from .merging import with_both_additions, with_both_edits
 from .why_and_when import Period, WhenForm
 
 VALUE: Final = "value-"
@@ -154,19 +154,13 @@ class EditorForm(WhenForm):
             return None
         before = state_in(name, self.conflicting[name].text)
         theirs = state_in(name, self.seen[name].text)
-        if any(state.problem or state.rollout_record for state in (before, theirs)):
+        if name not in self.typed_values() or before.problem or before.rollout_record:
             return None
-        yours = self.typed_values().get(name)
-        merged = with_both_additions(before.given, theirs.given, yours)
-        has_reset = self.seen[name].index == 0 or self.cleaned_data.get(RESET + name)
-        is_named_list = self.settings[name].segment and isinstance(yours, list)
-        if merged is None and is_named_list and not has_reset:
-            # Typed items may have another form than stored ones, such as another time zone.
-            as_stored = state_in(name, text_to_show(name, yours)).given
-            merged = with_both_edits(before.given, theirs.given, as_stored)
-        if merged is not None and current_states([name], self.stored)[name].end:
-            return None  # saving could make their temporary names permanent
-        return merged
+        typed = self.typed_values()[name]
+        if not isinstance(typed, Conditional):
+            typed = replace(before.whole, value=typed)
+        # A typed value may have another form than a stored one, such as another time zone.
+        return merged_edits(before, theirs, state_in(name, text_to_show(name, typed)))
 
     def _would_lose_rules(self, name: str) -> bool:
         return would_lose_rules(state_in(name, self.seen[name].text))

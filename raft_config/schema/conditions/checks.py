@@ -174,6 +174,11 @@ def is_within(narrow: Condition, wide: Condition) -> bool:
     )
 
 
+def narrows(narrow: Condition, wide: Condition) -> bool:
+    """Like `is_within`, but a share of `wide` counts too."""
+    return wide.share in (None, narrow.share) and is_within(narrow, wide)
+
+
 def is_disjoint(first: Condition, second: Condition) -> bool:
     """Whether it is certain that no visitor matches both conditions. Shares are ignored."""
     pairs = product(first.comparisons, second.comparisons)

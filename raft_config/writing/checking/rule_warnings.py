@@ -17,6 +17,7 @@ from ...live.rollout import Rollout
 from ...live.setting_state import SettingState, state_in
 from ...schema import Conditional, display, setting_of, shorten
 from ...schema.conditions import parse_condition
+from ...schema.conditions.checks import narrows
 from ...schema.conditions.conditional import Condition
 from ...schema.conditions.localized import any_of, for_each
 from ...schema.conditions.mistakes import is_pattern
@@ -117,11 +118,15 @@ def placement_warnings(before: SettingState, after: SettingState, wording: Wordi
 
 
 def _new_conditions(before: SettingState, after: SettingState) -> set[Condition]:
-    """The conditions of the added rules. A rule whose names are edited is not new."""
+    """The conditions of the added rules. One that is narrowed, or gets other names, is not new."""
     old = side_of(before.name, before.value_text, display)
     new = side_of(after.name, after.value_text, display)
     added = new.rules.keys() - old.rules.keys() - edited_rules(old, new).keys()
-    return {rule.condition for rule in added}
+    conditions = {rule.condition for rule in added}
+    for removed in old.rules.keys() - new.rules.keys():
+        alike = [rule.condition for rule in added if new.rules[rule].key == old.rules[removed].key]
+        conditions -= {narrow for narrow in alike if narrows(narrow, removed.condition)}
+    return conditions
 
 
 def salt_warnings(before: SettingState, after: SettingState, wording: Wording) -> list[str]:

@@ -60,18 +60,3 @@ def test_fewest_items_count_as_moved():
 def test_insertion_or_deletion_moves_nothing(old, new, moved):
     change = ListChange(list(old), list(new))
     assert [new[place] for place in change.moved_places] == list(moved)
-
-
-@pytest.mark.parametrize(
-    ("old", "new", "theirs", "merged"),
-    [
-        ("abc", "abcx", "ac", "acx"),
-        ("abc", "ac", "abbcy", "acy"),
-        ("abc", "bcx", "bcx", "bcx"),
-        ("aab", "ab", "aab", "aab"),
-        ("ab", "aab", "b", "b"),
-        ("abc", "cba", "ab", "ab"),
-    ],
-)
-def test_same_members_join_and_leave_another_version(old, new, theirs, merged):
-    assert ListChange(list(old), list(new)).applied_to(list(theirs)) == list(merged)

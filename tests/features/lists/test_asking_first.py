@@ -9,7 +9,7 @@ from django.core.files.uploadedfile import SimpleUploadedFile
 from raft_config import Conditional, config, history, proposals, rollouts
 from raft_config.exceptions import UnavailableError
 from raft_config.history.states import current_state
-from raft_config.writing.planning.later_edits import later_edits
+from raft_config.writing.planning.keeping_both import keep_both
 from raft_config.writing.planning.plan import ChangePlan
 from tests.app.admin.conftest import LIST, text_of
 from tests.app.cli.conftest import run
@@ -97,7 +97,7 @@ def flag(**rules):
             on_for("user is ann"),
             on_for("user is one of ann, ben"),
             on_for("staff", "user is one of ann, cyd"),
-            on_for("staff", "user is one of ann, cyd, ben"),
+            on_for("staff", "user is one of ann, ben, cyd"),
         ),
         (
             on_for("5 %"),
@@ -119,12 +119,13 @@ def flag(**rules):
 def test_only_an_edit_with_one_meaning_is_repeated(editor, present, edited, scheduled, result):
     config.CHAT = present
     config.set("CHAT", scheduled, apply_at=in_days(1))
-    effects = ChangePlan({"CHAT": edited}).effects()
+    plan = ChangePlan({"CHAT": edited})
+    consequences = plan.effects().consequences
 
-    edits = later_edits(effects, User.objects.get(username="ada"))
+    kept = keep_both(plan, consequences, User.objects.get(username="ada"))
 
-    assert any(consequence.needs_review for consequence in effects.consequences)
-    assert [edit.value for edit in edits] == ([result] if result else [])
+    assert any(consequence.needs_review for consequence in consequences)
+    assert (kept and [edit.new_value for (edit,) in kept.edits.values()]) == (result and [result])
 
 
 def test_offer_is_not_taken_for_a_scheduled_change_that_was_edited_since(editor):

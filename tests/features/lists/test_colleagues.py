@@ -8,9 +8,12 @@ import pytest
 from django.utils import timezone
 
 from raft_config import Conditional, Setting, approvals, config, proposals, rollouts
-from raft_config.admin.forms.merging import with_both_additions
 from raft_config.approvals.requests import differences_when_filed
+from raft_config.history.states import current_state
+from raft_config.live.setting_state import state_in
 from raft_config.schema.stored_format import StoredCondition
+from raft_config.writing.forecasting.differences import text_to_show
+from raft_config.writing.planning.keeping_both import merged_edits
 from raft_config.writing.planning.plan import ChangePlan
 from tests.app.admin.conftest import LIST, SCHEDULES, changed, text_of
 from tests.app.approvals.conftest import filed
@@ -23,40 +26,41 @@ BOTH = 'value="both"'
 # -- "Keep both"
 
 
+def with_both_edits(*values):
+    name = "IDS" if isinstance(values[0], list) else "CHAT"
+    return merged_edits(*(state_in(name, text_to_show(name, value)) for value in values))
+
+
 @pytest.mark.parametrize(
     ("before", "theirs", "yours", "merged"),
     [
         ([1], [1, 2], [1, 3], [1, 2, 3]),
         ([1, 2], [0, 1, 2], [1, 5, 2, 0], [0, 1, 5, 2]),
-        ([1], [2], [1, 3], None),
+        ([1], [2], [1, 3], [2, 3]),
         ([1, 2], [1, 2, 3], [2, 1], None),
-        ([1], [True], [1, 3], None),
-        ("a", "ab", "ac", None),
-        (False, on_for("user is a"), on_for("user is b"), on_for("user is one of a, b")),
-        (False, on_for("user is a"), on_for("org is b"), on_for("user is a", "org is b")),
+        ([1, 2], [2, 1], [1, 2, 3], [2, 1, 3]),
+        ([1], [1, 1], [1, 2], [1, 1, 2]),
+        (False, on_for("user is a"), on_for("org is b"), on_for("org is b", "user is a")),
         (
-            on_for("5 %", "5 %  ", "user is not a"),
-            on_for("5 %", "5 %  ", "user is not a, b"),
-            on_for("5 %", "5 %  ", "user is not a, c"),
-            on_for("5 %", "5 %  ", "user is not a, b, c"),
+            on_for("5 %", "user is not a"),
+            on_for("5 %", "user is not a, b"),
+            on_for("5 %", "user is not a, c"),
+            on_for("5 %", "user is not a, c, b"),
         ),
-        (False, on_for("user is a"), on_for("staff"), None),
-        (False, on_for("user is a"), on_for("user is not b"), None),
-        (True, on_for("user is a"), on_for("user is b"), None),
-        (on_for("user is a"), on_for("user is b"), on_for("user is a, c"), None),
-        (on_for("user is a", "staff"), on_for("user is a"), on_for("user is a, c", "staff"), None),
+        (on_for("5 %"), on_for("10 %"), on_for("20 %"), None),
+        (on_for("user is not a"), on_for("user is not a, b"), False, None),
+        (on_for("user is a"), on_for(), on_for("user is a, c"), on_for("user is c")),
+        (
+            on_for("user is a and staff", "superuser"),
+            on_for("user is a, b and staff"),
+            on_for("staff and user is a, c", "superuser"),
+            on_for("user is one of a, c, b and staff"),
+        ),
         (on_for("user is a"), Conditional(False, {"user is a": False}), on_for("user is a"), None),
     ],
 )
-def test_only_additions_are_merged(before, theirs, yours, merged):
-    assert with_both_additions(before, theirs, yours) == merged
-
-
-def test_merging_keeps_the_other_clauses_of_a_rule():
-    rule = "user is a and staff"
-    theirs = on_for(rule, "user is b")
-    yours = on_for(rule, "user is c")
-    assert with_both_additions(on_for(rule), theirs, yours) == on_for(rule, "user is one of b, c")
+def test_edits_of_different_parts_are_merged(before, theirs, yours, merged):
+    assert with_both_edits(before, theirs, yours) == merged
 
 
 @pytest.mark.parametrize(("text", "unknown_fields"), [("user is a", [1]), ("user ~~ a", [])])
@@ -65,7 +69,7 @@ def test_rules_of_a_later_release_are_not_merged(text, unknown_fields):
     rule.unknown_fields = unknown_fields
     theirs = on_for(rule, "org is b")
     yours = on_for(rule, "org is c")
-    assert with_both_additions(on_for(rule), theirs, yours) is None
+    assert with_both_edits(on_for(rule), theirs, yours) is None
 
 
 def test_both_is_not_offered_for_a_secret(deploy, editor):
@@ -95,19 +99,21 @@ def test_both_names_of_a_rule_are_kept(editor):
     assert who_has("CHAT") == ["ann", "ben", "cyd"]
 
 
-@pytest.mark.parametrize(
-    "their_change",
-    [
-        lambda: config.set("CHAT", on_for("user is ben")),
-        lambda: config.set("CHAT", on_for("user is ann, ben"), expires_at=in_days(1)),
-        lambda: rollouts.start("CHAT", True, [("user is ben", "1h")]),
-    ],
-    ids=["removal", "temporary", "roll-out"],
-)
-def test_both_is_neither_offered_nor_accepted_over_another_change(editor, their_change):
+def test_both_does_not_make_their_temporary_name_permanent(editor):
     config.CHAT = on_for("user is ann")
     form = editor.form(page("CHAT"))
-    their_change()
+    config.set("CHAT", on_for("user is ann, ben"), expires_at=in_days(1))
+    conflict = editor.post(page("CHAT"), changed(form, if__0="user is ann, cyd"), 409)
+    review = editor.send_again(conflict, 200, choice__CHAT="both")
+    editor.send_again(review, _offer=review.context["offers"][0].key)
+    assert who_has("CHAT") == ["ann", "ben", "cyd"]
+    assert current_state("CHAT").lasting.given == on_for("user is one of ann, cyd")
+
+
+def test_both_is_neither_offered_nor_accepted_over_a_rollout(editor):
+    config.CHAT = on_for("user is ann")
+    form = editor.form(page("CHAT"))
+    rollouts.start("CHAT", True, [("user is ben", "1h")])
     conflict = editor.post(page("CHAT"), changed(form, if__0="user is ann, cyd"), 409)
     assert BOTH not in conflict.text
     assert "Choose one of the two" in text_of(editor.send_again(conflict, 409, choice__CHAT="both"))
@@ -166,7 +172,7 @@ def undone(name, value):
         ("BETA", [], ["cyd"], ["ben"], "It drops “ben”."),
         ("BETA", ["ann"], ["ben", "cyd"], ["ben"], ""),
         ("IDS", [1, 2], [1, 2, 3], [1], "It brings back 2."),
-        ("IDS", [1], [3], [1, 2], ""),
+        ("IDS", [1], [3], [1, 2], "It drops 2."),
         ("CHAT", on_for("staff"), on_for("staff", "5 %"), on_for(), "It brings back “staff”."),
         ("CHAT", on_for("5 %"), on_for("50 %"), on_for("10 %"), ""),
         ("CHAT", on_for("user is ann"), Conditional(True), on_for("user is ben"), ""),
@@ -182,7 +188,7 @@ def undone(name, value):
             on_for("user is ann"),
             on_for("user is ann", "staff"),
             Conditional(True, {"user is ann": False}),
-            "It brings back “ann”. It drops “ann” (rule value: off).",
+            "It brings back the base value off, “ann”.",
         ),
         ("BETA", ["ann"], [], ["ann", "ben"], ""),
         ("CHAT", False, on_for("staff"), on_for("user is ben"), "It drops “ben”."),
@@ -192,8 +198,9 @@ def undone(name, value):
             Conditional(10, {"user is ann, ben": 20}),
             Conditional(10, {"user is ann, ben": 30}),
             Conditional(10, {"user is ann": 25}),
-            "It brings back “ben”.",
+            "It brings back “ben” (rule value: 30).",
         ),
+        ("IDS", [1, 2], [1, 2, 3], [2, 1], "It has the earlier order."),
     ],
 )
 def test_edit_names_what_a_scheduled_week_takes_back(name, present, scheduled, edited, warning):
@@ -220,7 +227,7 @@ def test_edit_of_a_running_temporary_value_warns_of_its_end(caplog):
     config.set("CHAT", on_for("user is ann, ben, ada"), expires_at=end)
     assert "this edit" not in caplog.text
     config.set("CHAT", on_for("user is ann, cyd", "staff"), expires_at=end)
-    assert "It brings back “ben”. It drops “cyd”. Make the same edit again after" in caplog.text
+    assert "It brings back “ben”. It drops “cyd”, “staff”. Make the same edit again" in caplog.text
 
 
 def test_temporary_edit_is_not_compared_with_changes_after_its_end(caplog):
@@ -267,6 +274,13 @@ def test_second_scheduled_change_warns_that_it_undoes_the_first(caplog):
     assert "undoes" not in caplog.text
     config.set("BETA", ["ann", "ben", "cyd"], apply_at=in_days(2))
     assert "this value undoes a part of that. It brings back “ben”." in caplog.text
+
+
+def test_new_price_does_not_bring_back_a_customer_who_is_removed_before(caplog):
+    config.LIMIT = Conditional(10, {"user is ann, ben": 20})
+    config.set("LIMIT", Conditional(10, {"user is ann": 20}), apply_at=in_days(1))
+    config.set("LIMIT", Conditional(10, {"user is ann, ben": 30}), apply_at=in_days(2))
+    assert "undoes a part of that. It brings back “ben” (rule value: 30)." in caplog.text
 
 
 def test_many_scheduled_changes_are_counted():

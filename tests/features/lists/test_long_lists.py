@@ -324,15 +324,10 @@ def test_both_applies_my_additions_and_removals_to_their_list(editor):
     assert config["BETA"] == [*theirs[:-1], NEW]
 
 
-@pytest.mark.parametrize(
-    "their_change",
-    [lambda: config.reset("BETA"), lambda: config.set("BETA", NAMES[1:], expires_at=in_days(1))],
-)
-def test_both_is_not_offered_over_their_reset_or_temporary_list(editor, their_change):
-    response = conflict(editor, their_change)
-    assert BOTH not in response.text
-    editor.send_again(response, 409, choice__BETA="both")
-    assert NEW not in config.BETA
+def test_both_keeps_only_my_additions_after_their_reset(editor):
+    response = conflict(editor, lambda: config.reset("BETA"))
+    editor.send_again(response, choice__BETA="both")
+    assert config["BETA"] == [NEW]
 
 
 def test_both_is_not_offered_for_my_reset(editor):
@@ -344,13 +339,6 @@ def test_invalid_input_is_not_merged_as_an_empty_list(editor):
     response = conflict(editor, lambda: config.set("BETA", NAMES[1:]))
     assert BOTH in response.text
     assert BOTH not in editor.send_again(response, 409, value__BETA='"not closed').text
-
-
-def test_both_is_not_offered_after_a_removal_from_an_ordinary_list(editor):
-    config.IDS = [1, 2]
-    form = changed(editor.form(page("IDS")), value__IDS="1\n2\n3")
-    config.IDS = [1]
-    assert BOTH not in editor.post(page("IDS"), form, 409).text
 
 
 def test_undo_names_who_would_be_dropped_and_links_to_the_list(editor):

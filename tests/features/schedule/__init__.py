@@ -1,0 +1,1 @@
+"""No change of one part of a value undoes that of another."""
