@@ -152,6 +152,12 @@ class ItemsSerializer(RequestNoteSerializer):
     attribute = Text("Only for a flag: what its rule lists, such as `user`.")
 
 
+class RuleSerializer(RequestNoteSerializer):
+    if_ = Text("The rule's condition, such as `country is CH`.", required=True)
+    value = s.JSONField(required=False, allow_null=True, help_text="The rule's new value.")
+    remove = Flag(required=False, help_text="Remove the rule. Send no value then.")
+
+
 class RequestScheduleSerializer(RequestNoteSerializer):
     apply_at = Instant(
         required=False, help_text="An instant with its offset: store the change now, apply it then."

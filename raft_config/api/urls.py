@@ -35,6 +35,7 @@ urlpatterns = [
     path("<str:name>/explain/", settings.ExplainView.as_view(), name="explain"),
     path("<str:name>/timeline/", schedules.TimelineView.as_view(), name="timeline"),
     path("<str:name>/items/", settings.ItemsView.as_view(), name="items"),
+    path("<str:name>/rules/", settings.RulesView.as_view(), name="rules"),
     path("<str:name>/switch-off/", settings.SwitchOffView.as_view(), name="switch-off"),
     path("<str:name>/resume/", settings.ResumeView.as_view(), name="resume"),
     path("<str:name>/rollout/", rollouts.RolloutView.as_view(), name="rollout"),

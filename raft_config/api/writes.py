@@ -38,6 +38,7 @@ from ..writing.answering.outcomes import WriteOutcome, write
 from ..writing.building.command_builder import Author
 from ..writing.forecasting.consequences import Consequence
 from ..writing.forecasting.dry_runs import catch_up_or_warn
+from ..writing.planning.list_edits import ListEdit, current_edit
 from ..writing.planning.plan import ChangePlan
 from ..writing.planning.schedule_changes import Cancellation
 from ..writing.sending.delivery import catch_up_to_plan, recording_writes
@@ -168,6 +169,16 @@ class WritingView(SettingsView):
         if self.request.method == "DELETE":
             self._refuse_dry_run_in_body()
         outcome = self.write(make_plan, conflict_status)
+        return self.outcome_response(outcome)
+
+    def submit_edit(self, name: str, plan_edit: Callable[[], ListEdit]) -> Response:
+        """Like `submit`, for an edit of a part of one value. It may have nothing to do."""
+        if self.is_dry_run:
+            self.catch_up()
+            edit = plan_edit()
+            edit.validate()
+            return self.preview(edit)
+        outcome = self.write(lambda: current_edit(name, plan_edit, self.author))
         return self.outcome_response(outcome)
 
     def write(self, make_plan: PlanMaker, status: HTTPStatus = HTTPStatus.CONFLICT) -> WriteOutcome:

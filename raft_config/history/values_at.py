@@ -31,6 +31,7 @@ from ..live.value_set import Loaded
 from ..live.visiting import value_for_visitor
 from ..live.visitors import current_visitor, keep_from_fragments
 from ..schema import all_names, declared, present_name
+from ..schema.encryption import token_of
 from ..storage.queries import stored_schedule, stored_settings
 from ..storage.rows import scheduled_from_row
 from .forecast import Span, timeline_of
@@ -57,8 +58,6 @@ class TimeReader(ReadsMany):
                 return Reader()[name]
             loaded = values_at(self._moment, name)
             loaded.check_value(name)
-            if name in loaded.unreadable and self._moment.timestamp() < time.time():
-                _refuse_unreadable_past(name, loaded)
             conditional = loaded.conditional.get(name)
             if conditional is None:
                 return loaded.copy_of(loaded.values[name])
@@ -108,6 +107,8 @@ def values_at(moment: datetime, name: str) -> Loaded:
     at = moment.timestamp()
     own = (name, values.text_at(name, at))
     loaded = values.with_texts(own)
+    if not declared()[name].is_secret:
+        _refuse_if_declared_otherwise(name, loaded, present, is_past=at < time.time())
     if name not in loaded.conditional:
         return loaded
     lists = sorted(map(present_name, loaded.conditional[name].segments))
@@ -166,8 +167,14 @@ def _require_moment(moment: object) -> None:
     raise TypeError(f"config.at needs a datetime, not {moment!r}.")
 
 
-def _refuse_unreadable_past(name: str, then: Loaded) -> None:
-    """Visitors got that value, and not the default, before the declaration was changed."""
-    problem = localized_message(then.unreadable[name])
-    sentence = noop("%(name)s cannot be read for that time, because the value %(problem)s.")
-    raise UnknownPastError(sentence, name=name, problem=problem)
+def _refuse_if_declared_otherwise(name: str, then: Loaded, now: Loaded, *, is_past: bool) -> None:
+    """Today's declaration must not reveal an old secret, nor pass a default off as an old value."""
+    state_then = setting_state_of(name, then.stored)
+    is_encrypted = token_of(state_then.meanwhile_text or "null") is not None
+    if is_encrypted and state_then.text != setting_state_of(name, now.stored).text:
+        sentence = noop("The value of %(name)s for that time was stored as a secret.")
+        raise UnknownPastError(sentence, name=name)
+    if is_past and name in then.unreadable:
+        sentence = noop("%(name)s cannot be read for that time, because the value %(problem)s.")
+        problem = localized_message(then.unreadable[name])
+        raise UnknownPastError(sentence, name=name, problem=problem)

@@ -37,7 +37,7 @@ LATER_METHODS: Final = frozenset(
     {"context", "is_switched_off", "switch_off", "resume", "aswitch_off", "aresume"}
     | {"explain", "restore", "revert", "aexplain", "arestore", "arevert"}
     | {"add_items", "remove_items", "aadd_items", "aremove_items", "base_value"}
-    | {"at"}
+    | {"at", "set_rule", "remove_rule", "aset_rule", "aremove_rule"}
 )
 """Methods of `config` that a setting of the same name overrides, because a project may have
 declared it before the method existed. Each is defined as `_NAME`, and found by a descriptor."""

@@ -46,6 +46,7 @@ PAGES_ABOUT_THE_PROJECT = [
     "docs/settings/environment.md",
     "docs/settings/files.md",
     "docs/editing/history.md",
+    "docs/flags/one-rule.md",
     "docs/settings/other-times.md",
     "docs/settings/renaming.md",
     "docs/editing/scheduling.md",

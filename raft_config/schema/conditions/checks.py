@@ -179,6 +179,19 @@ def narrows(narrow: Condition, wide: Condition) -> bool:
     return wide.share in (None, narrow.share) and is_within(narrow, wide)
 
 
+def is_same_condition(first: Condition, second: Condition) -> bool:
+    """Whether they differ only in spelling, such as in the order of their clauses or operands."""
+
+    def folded(condition: Condition) -> set[tuple[str, str, frozenset[str]]]:
+        return {(part.attribute, part.operator, part.folded) for part in condition.comparisons}
+
+    if (first.share, first.share_of) != (second.share, second.share_of):
+        return False
+    if folded(first) == folded(second):
+        return True
+    return is_within(first, second) and is_within(second, first)
+
+
 def is_disjoint(first: Condition, second: Condition) -> bool:
     """Whether it is certain that no visitor matches both conditions. Shares are ignored."""
     pairs = product(first.comparisons, second.comparisons)

@@ -1,7 +1,8 @@
 """A plan that adds or removes a few items, and leaves the others as they are.
 
 The log stores whole values. So the plan expects the value that it was made from, and is made again
-if somebody else was first. `list_items` makes such plans for a list, and `flag_lists` for a flag.
+if somebody else was first. `list_items` makes such plans for a list, `flag_lists` for a flag, and
+`single_rules` for one rule.
 """
 
 from __future__ import annotations
@@ -81,11 +82,11 @@ def edit_from_python(name: str, plan_edit: Callable[[], ListEdit], author: Autho
 
 def refuse_if_not_lasting(state: SettingState, plan: ChangePlan, *, is_undone: bool) -> None:
     if state.end and not plan.expires_at:  # the plan would make the temporary value permanent
-        problem = noop("%(name)s has a temporary value. Change its list after that has ended.")
+        problem = noop("%(name)s has a temporary value. Make this edit after that has ended.")
         raise InvalidCommandError(problem, name=state.name)
     if is_undone:
         problem = noop(
-            "A scheduled change of %(name)s would undo this edit of its list. Make the same edit "
-            "in the scheduled change first, or cancel it."
+            "A scheduled change of %(name)s would undo this edit. Make the same edit in the "
+            "scheduled change first, or cancel it."
         )
         raise InvalidCommandError(problem, name=state.name)

@@ -44,6 +44,7 @@ def test_each_change_can_be_tried_but_only_with_its_permission(api, logged_in, u
         ("POST", "MAX_ITEMS/switch-off/", {}),
         ("POST", "MAX_ITEMS/resume/", {}),
         ("POST", "IDS/items/", {"items": [2]}),
+        ("POST", "MAX_ITEMS/rules/", {"if": "superuser", "value": 2}),
         ("POST", "MAX_ITEMS/rollout/", {"value": 30, "steps": STEPS}),
         ("PATCH", "THEME/rollout/", {"action": "take-back"}),
         ("PATCH", f"schedules/{later}/", {"values": {"BANNER": "Soon"}}),

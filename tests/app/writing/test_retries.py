@@ -180,6 +180,13 @@ VERBS = {
         ("POST", "IDS/items/", {"items": [2]}),
         None,
     ),
+    "set a rule": verb(
+        changed,
+        lambda _n, **who: config.set_rule("PRICE", "staff", 2, **who),
+        "set-rule PRICE staff 2",
+        ("POST", "PRICE/rules/", {"if": "staff", "value": 2}),
+        None,
+    ),
     "switch off": verb(
         changed,
         lambda _n, **who: config.switch_off("OPEN", **who),

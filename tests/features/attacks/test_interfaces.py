@@ -53,7 +53,7 @@ def test_the_patterns_are_all_found():
     assert f"{API}<str:name>/" in API_PATTERNS
     assert f"{ADMIN}change/<int:index>/restore/" in ADMIN_PATTERNS
     assert f"{ADMIN}logentry/" in ADMIN_PATTERNS
-    assert len(API_PATTERNS) == 24
+    assert len(API_PATTERNS) == 25
 
 
 @pytest.fixture

@@ -10,7 +10,7 @@ from django.template import engines
 from django.test import RequestFactory
 from django.views.decorators.cache import cache_page
 
-from raft_config import Conditional, config
+from raft_config import Conditional, Setting, config
 from raft_config.middleware import settings_for_visitor
 from raft_config.schema import MASK
 
@@ -61,7 +61,8 @@ def test_command_and_admin_say_that_a_default_is_todays(api):  # noqa: F811
 def test_time_before_the_history_is_refused(api):  # noqa: F811
     assert "The history begins at 2030-01-07" in run("get", "PRICE", "--at", TOO_EARLY).error
     problem(api.get(f"PRICE/explain/?at={TOO_EARLY}"), 410, "history_forgotten")
-    assert "The history begins" in look_up(api.client, TOO_EARLY)["form"].non_field_errors()[0]
+    row = look_up(api.client, TOO_EARLY)["answer"]["rows"][0]
+    assert (row.value, row.reason[:18]) == ("", "The history begins")
 
 
 def test_past_secret_stays_masked(api):  # noqa: F811
@@ -71,6 +72,14 @@ def test_past_secret_stays_masked(api):  # noqa: F811
         assert "xyzzy" not in printed
     assert api.get(f"KEY/explain/?at={PAST}").data["value"] == MASK
     assert look_up(api.client, PAST)["answer"]["rows"][-1].value == MASK
+
+
+def test_past_secret_stays_masked_when_the_setting_is_no_longer_one(api, update_raft_config):  # noqa: F811
+    update_raft_config(SETTINGS={"KEY": Setting("")})
+    assert "xyzzy" not in str(api.get("history/").data)
+    assert "stored as a secret" in api.get(f"KEY/explain/?at={PAST}").data["detail"]
+    assert run("get", "KEY", "--at", FUTURE).code == 0  # that value is in use already
+    assert "xyzzy" not in str(look_up(api.client, PAST)["answer"])
 
 
 def test_reader_learns_nothing_of_other_settings_or_their_lists(logged_in):  # noqa: F811
