@@ -34,6 +34,7 @@ MARKS: Final = {
     OLD: "<del>{}</del>",
     NEW: "<ins>{}</ins>",
 }
+_ENCODER: Final = json.JSONEncoder(ensure_ascii=False)
 
 
 class Part(NamedTuple):
@@ -122,9 +123,13 @@ def _by_key(old: dict[str, Any], new: dict[str, Any], prefix: str = "") -> Itera
             continue
         yield Part(SAME, f"{prefix}{key}: ")
         if key in old:
-            yield Part(OLD, json.dumps(before, ensure_ascii=False))
+            yield Part(OLD, _json(before))
         if key in new:
-            yield Part(NEW, json.dumps(after, ensure_ascii=False))
+            yield Part(NEW, _json(after))
+
+
+def _json(value: Any) -> str:
+    return str(value) if type(value) is int else _ENCODER.encode(value)  # `dumps` is slow to start
 
 
 def _by_word(before: list[str], after: list[str], *, has_items: bool) -> list[Part]:

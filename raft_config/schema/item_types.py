@@ -10,13 +10,16 @@
 from __future__ import annotations
 
 import datetime as dt
+import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from enum import Enum
+from itertools import filterfalse
 from typing import Any, Final
 
 from django.core.exceptions import ValidationError
+from django.core.validators import validate_email
 from django.utils.translation import gettext as _
 from django.utils.translation import override
 
@@ -38,7 +41,12 @@ SIMPLE_KINDS: Final = ("bool", "int", "float", "str", "email", "url", "colour", 
 """The kinds that the items of a list can be declared as."""
 
 _JSON_KINDS: Final = {bool: "bool", int: "int", float: "float", str: "str"}
-PLAIN_TYPES: Final[Mapping[str | None, type]] = {"int": int, "str": str}
+PLAIN_TYPES: Final[Mapping[str | None, type]] = {"int": int, "str": str, "email": str}
+_USUAL_ADDRESS: Final = re.compile(
+    r"[\w+-]{1,64}(?:\.[\w+-]{1,30}){0,3}@(?:[a-z0-9]{1,20}(?:-[a-z0-9]{1,20})?\.){1,3}[a-z]{2,20}",
+    re.ASCII,
+)
+"""Django accepts all of these addresses, but takes ten times as long to tell."""
 _UNREADABLE: Final = (
     ArithmeticError,
     KeyError,
@@ -78,10 +86,18 @@ class Items:
             return [self._read_as_input(item, clean) for item in stored]
 
     def are_plain(self, items: Sequence[Any]) -> bool:
-        """Whether these are ids or names of the declared type, so that none needs a conversion."""
+        """Whether these are ids, names or valid addresses, so that none needs a conversion."""
         if self.enum or self.kind not in PLAIN_TYPES:
             return False
-        return set(map(type, items)) == {PLAIN_TYPES[self.kind]}
+        if set(map(type, items)) != {PLAIN_TYPES[self.kind]}:
+            return False
+        if self.kind == "email":
+            try:
+                for address in filterfalse(_USUAL_ADDRESS.fullmatch, items):
+                    validate_email(address)
+            except ValidationError:
+                return False
+        return True
 
     def has_type(self, item: object) -> bool:
         return PYTHON_TYPES.get(type(item)) == self.kind

@@ -84,8 +84,9 @@ _HAS_MARKS: Final = f"[{SEPARATORS}{QUOTES}]"
 _PLAIN_ITEMS: Final[Mapping[str | None, str]] = {
     "int": r"[0-9]{1,18}",
     "str": r"(?!null\Z|[+-]+\Z)[\w.@+-]+",
+    "email": r"\w[\w.+'-]*@[\w.-]+",
 }
-"""An id or a simple name, which has only one meaning and never needs quotes."""
+"""An id, an address or a simple name, which has only one meaning and never needs quotes."""
 _WITH_DECIMAL_COMMA: Final = r"[+-]?(\d+|\d{1,3}(\.\d{3})+),\d+"
 _SEPARATING_COMMA: Final = r",[^;\r\n]*,|, +\S"
 _ROUND_THOUSANDS: Final = r"\d,000\b"
@@ -157,7 +158,9 @@ class ListText:
         lines = dict(numbered_lines(text))
         if self._are_written_plainly(lines.values()):
             require_room(max(lines.values(), key=len, default=""))
-            return list(map(PLAIN_TYPES[self.items.kind], lines.values()))
+            plain = list(map(PLAIN_TYPES[self.items.kind], lines.values()))
+            if self.items.are_plain(plain):  # otherwise the loop finds the line with the mistake
+                return plain
         is_column = len(lines) > 1 and not re.search(_SEPARATING_COMMA, text)
         for number, line in lines.items():
             if len(lines) > 1 and self._is_empty_cell(line):

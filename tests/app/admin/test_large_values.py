@@ -4,9 +4,12 @@ import json
 from collections import Counter
 from unittest import mock
 
+from django.core.validators import EmailValidator
+
 from raft_config import Setting, config
 from raft_config.schema import strict_json
 
+from ..cli.conftest import run
 from .conftest import EDIT, HISTORY, changed, markup_of, text_of
 
 PRICES = {f"article {number}": number for number in range(1000)}
@@ -43,3 +46,18 @@ def test_history_shows_the_first_changed_keys_and_their_number(editor, update_ra
         assert markup_of(page).count("<del>") <= 21  # one more for the change that set it first
         assert "article 19: 19 20 … and 980 more" in text_of(page)
     assert markup_of(editor.get(f"{HISTORY}{index}/revert/")).count("<del>") == len(PRICES)
+
+
+def test_django_validates_only_the_unusual_addresses_of_a_list(editor, update_raft_config):
+    update_raft_config(SETTINGS={"TESTERS": Setting([], type="list[email]")})
+    addresses = ["o'brien@Example.com", *(f"ada.{number}@example.com" for number in range(50))]
+    config.set("TESTERS", addresses[1:])
+    url = f"{EDIT}?name=TESTERS"
+    validate = EmailValidator.__call__
+
+    with mock.patch.object(EmailValidator, "__call__", autospec=True, side_effect=validate) as spy:
+        editor.post(url, changed(editor.form(url), value__TESTERS="\n".join(addresses)))
+        assert "o'brien" in run("history", "TESTERS").out
+
+    assert {call.args[1] for call in spy.call_args_list} == {addresses[0]}
+    assert addresses == config.TESTERS
