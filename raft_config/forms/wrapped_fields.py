@@ -18,14 +18,13 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_lazy
 
 from ..schema import SchemaError, Setting, shorten
-from ..schema.codec import validation_error
 from ..schema.item_types import NUMBERS, Items
 from ..schema.kinds import json_text
 from ..schema.list_input import without_empty_word
 from ..schema.list_syntax import is_json
 from ..schema.list_text import ListText, at_line
 from ..schema.size import require_room_for_json
-from ..schema.strict_json import parse_json, plain_value
+from ..schema.strict_json import parse_json, plain_value, validation_error
 from ..schema.text import (
     amount_and_unit,
     parse_decimal,

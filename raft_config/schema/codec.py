@@ -57,7 +57,7 @@ from .stored_format import (
     salt_in,
     typed_text,
 )
-from .strict_json import has_translation, parse_json, plain_value, require_json
+from .strict_json import has_translation, parse_json, plain_value, require_json, validation_error
 
 if TYPE_CHECKING:
     from typing_extensions import TypeVar
@@ -583,7 +583,7 @@ class Cleaner(Codec[T]):
         is_key = isinstance(field, forms.ChoiceField) and self.offered_choices is None
         is_json_number = isinstance(field, forms.JSONField) and isinstance(value, int | float)
         if not (is_key or is_json_number):
-            require_accepted_type(self.kind, self.kind_name, value)
+            schema.kinds.require_accepted_type(self.kind, self.kind_name, value)
         return schema.form_fields.cleaned(field, value, self.kind_name)
 
     def _clean_without_database(self, value: Any) -> Any:
@@ -704,18 +704,3 @@ class Cleaner(Codec[T]):
             if not self.is_secret:
                 raise
             raise without_value(error, value) from None
-
-
-def require_accepted_type(kind: schema.Kind, kind_name: str, value: object) -> None:
-    """Reject what a form field would coerce, such as True to 1 or a datetime to a date."""
-    if not isinstance(value, (str, *kind.accepts)) or isinstance(value, kind.refuses):
-        problem = noop("must be of type %(kind)s, not %(type)s")
-        raise validation_error(SchemaError(problem, kind=kind_name, type=type(value).__name__))
-
-
-def validation_error(problem: SchemaError) -> ValidationError:
-    from ..conf.translation import localized_message  # noqa: PLC0415 - not with settings.py
-
-    return ValidationError(
-        _("The value %(problem)s."), code="invalid", params={"problem": localized_message(problem)}
-    )

@@ -24,16 +24,24 @@ from django.utils.translation import gettext as _
 from django.utils.translation import override
 
 from ..exceptions import SchemaError, noop
-from .codec import require_accepted_type, validation_error
 from .conversions import as_input, is_convertible
 from .enums import kind_of_enum, label_of_member
 from .fields import setting_field
-from .kinds import BUILTIN, ITEM_KINDS, PYTHON_TYPES, TYPE, VALUE, is_tagged, loaded_items
+from .kinds import (
+    BUILTIN,
+    ITEM_KINDS,
+    PYTHON_TYPES,
+    TYPE,
+    VALUE,
+    is_tagged,
+    loaded_items,
+    require_accepted_type,
+)
 from .labels import member_labels
 from .list_syntax import in_quotes_if_needed
 from .masking import REPEATS_A_PART
 from .registry import kind_of_value, type_of_kind
-from .strict_json import plain_value
+from .strict_json import plain_value, validation_error
 
 CHOICE: Final = "choice"
 NUMBERS: Final = ("int", "float", "decimal")

@@ -38,6 +38,7 @@ from .strict_json import (
     require_finite,
     require_integer,
     require_text,
+    validation_error,
 )
 from .text import as_site_datetime, in_utc
 
@@ -62,6 +63,13 @@ class Kind:
     """Builds the form field, which must clean both strings and the types in `accepts`."""
     may_be_blank: bool = False
     """Whether an empty string is a valid value."""
+
+
+def require_accepted_type(kind: Kind, kind_name: str, value: object) -> None:
+    """Reject what a form field would coerce, such as True to 1 or a datetime to a date."""
+    if not isinstance(value, (str, *kind.accepts)) or isinstance(value, kind.refuses):
+        problem = noop("must be of type %(kind)s, not %(type)s")
+        raise validation_error(SchemaError(problem, kind=kind_name, type=type(value).__name__))
 
 
 def _canonical_reader(

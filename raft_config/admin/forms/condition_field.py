@@ -16,11 +16,10 @@ from django.utils.safestring import SafeString
 from django.utils.translation import gettext as _
 
 from ...schema import SchemaError
-from ...schema.codec import validation_error
 from ...schema.conditions import Clause, Condition, parse_condition
 from ...schema.conditions.operators import ORDERS, TEXTS, pattern_of
 from ...schema.stored_format import StoredCondition, reworded
-from ...schema.strict_json import parse_json
+from ...schema.strict_json import parse_json, validation_error
 from ...schema.text import parse_decimal
 
 IF: Final = "if-"

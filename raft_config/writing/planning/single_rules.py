@@ -15,11 +15,11 @@ from ...live.attribute_checks import check_attributes
 from ...live.setting_state import SettingState
 from ...live.tracebacks import hides_secrets
 from ...schema import Conditional
-from ...schema.codec import validation_error
 from ...schema.conditions import Condition, parse_condition
 from ...schema.conditions.checks import is_same_condition
 from ...schema.resolution import clean_each
 from ...schema.sameness import is_same
+from ...schema.strict_json import validation_error
 from ..answering.options import Options
 from ..building.command_builder import Author, changeable_setting, require_room
 from ..forecasting.consequences import ConsequenceKind

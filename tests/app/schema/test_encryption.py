@@ -24,7 +24,7 @@ from raft_config.schema import (
     needs_reencryption,
     problems,
 )
-from raft_config.schema.codec import validation_error
+from raft_config.schema.strict_json import validation_error
 
 FIRST = "the first key of the tests, 32 characters"
 SECOND = "the second key of the tests, as long as it"
