@@ -339,8 +339,8 @@ class ListText:
         if self.items.enum and (label := member_labels(self.items.enum).label_of(item)):
             return in_quotes_if_needed(label)
         if isinstance(item, str):
-            is_text = self.items.kind is not None and BUILTIN[self.items.kind].stored == "text"
-            return in_quotes_if_needed(item, is_text=is_text)
+            kind = BUILTIN.get(self.items.kind or "")
+            return in_quotes_if_needed(item, is_text=kind is not None and kind.stored == "text")
         if isinstance(item, dt.timedelta):
             amount, unit = amount_and_unit(item)
             return f"{amount}{unit}"

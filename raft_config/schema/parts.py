@@ -33,7 +33,7 @@ ORDER: Final = ("order",)
 MAX_COMBINATIONS: Final = 10_000
 
 
-class Part(NamedTuple):
+class ValuePart(NamedTuple):
     content: str
     """Equal if the part is the same in two versions."""
     value: Any
@@ -45,7 +45,7 @@ class Part(NamedTuple):
     """The position of that rule."""
 
 
-class Parts(dict[Key, Part]):
+class Parts(dict[Key, ValuePart]):
     """The parts of one version of a value."""
 
     def __init__(self, whole: Conditional, *, has_order: bool = True) -> None:
@@ -60,17 +60,19 @@ class Parts(dict[Key, Part]):
 
     def _add_value(self, key: Key, value: Any, name: str | None = None) -> None:
         if isinstance(value, dict):
-            self[key] = Part("dict", value, name)
+            self[key] = ValuePart("dict", value, name)
             for inner_name, inner in value.items():
                 self._add_value((*key, inner_name), inner, str(inner_name))
         elif isinstance(value, list):
-            self[key] = Part("list", value, name)
-            items = {(*key, item_key): Part("", item) for item_key, item in _items(value).items()}
+            self[key] = ValuePart("list", value, name)
+            items = {
+                (*key, item_key): ValuePart("", item) for item_key, item in _items(value).items()
+            }
             self.update(items)
             if self._has_order:
                 self._sequences[key] = list(items)
         else:
-            self[key] = Part(key_of(value), value, name)
+            self[key] = ValuePart(key_of(value), value, name)
 
     def differences(self, other: Parts) -> set[Key]:
         """The parts that only one of the two versions has, or that are not the same in both."""
@@ -105,7 +107,7 @@ class Parts(dict[Key, Part]):
                 counterparts[source[key].position] = self[key].position
         # In reverse, so that a new rule stays just below the one that it follows in `source`.
         order = _merged_order(self._sequences[RULES][::-1], source._sequences[RULES][::-1], keys)
-        rules: defaultdict[int, list[Part]] = defaultdict(list)
+        rules: defaultdict[int, list[ValuePart]] = defaultdict(list)
         for key in reversed(order):
             if key in keys:
                 part = source[key]
@@ -135,9 +137,9 @@ def _list_in(condition: Condition) -> Clause | None:
     return lists[0] if len(lists) == 1 and condition.share is None else None
 
 
-def _parts_of_rules(whole: Conditional) -> Iterator[tuple[Hashable, Part]]:
+def _parts_of_rules(whole: Conditional) -> Iterator[tuple[Hashable, ValuePart]]:
     for position, (_text, condition, value) in enumerate(whole.rules):
-        part = Part(key_of(value), value, None, condition, position)
+        part = ValuePart(key_of(value), value, None, condition, position)
         names = _list_in(condition)
         others = frozenset(clause for clause in condition.comparisons if clause is not names)
         if condition.share is not None:  # it stays the same rule when it grows
@@ -153,7 +155,7 @@ def _parts_of_rules(whole: Conditional) -> Iterator[tuple[Hashable, Part]]:
                 yield (place, _compared(names, name)), part._replace(name=name)
 
 
-def _combinations(condition: Condition, part: Part) -> Iterator[tuple[Hashable, Part]]:
+def _combinations(condition: Condition, part: ValuePart) -> Iterator[tuple[Hashable, ValuePart]]:
     """A rule with several lists has a part for each combination of names. One without is a part."""
     lists = [clause for clause in condition.clauses if clause.operator in NAMING]
     if math.prod(len(clause.operands) for clause in lists) > MAX_COMBINATIONS:
@@ -168,7 +170,7 @@ def _compared(clause: Clause, name: str) -> tuple[str, str]:
     return clause.attribute, text_of(name, is_exact=clause.attribute in EXACT)
 
 
-def _rule_of(parts: list[Part]) -> Iterator[tuple[str, Any]]:
+def _rule_of(parts: list[ValuePart]) -> Iterator[tuple[str, Any]]:
     """The rule that consists of these parts, unless it has no name left."""
     condition = parts[0].condition or Condition(())
     old = _list_in(condition)

@@ -37,8 +37,6 @@ def _comparable(value: Any) -> Any:
     if isinstance(value, list | tuple):
         return list(value) if is_flat(value) else [_comparable(item) for item in value]
     if isinstance(value, dict):
-        if is_flat([*value, *value.values()]):
-            return dict(value)
         return {plain_value(key): _comparable(inner) for key, inner in value.items()}
     if isinstance(value, Conditional):
         return ("conditional", _comparable(value.value), _comparable(value.cases))

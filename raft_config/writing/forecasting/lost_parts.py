@@ -28,7 +28,7 @@ from ...schema import shorten
 from ...schema.conditions.checks import narrows
 from ...schema.conditions.comparisons import text_of
 from ...schema.conditions.phrases import phrase, quoted_if_word, short_list
-from ...schema.parts import BASE, RULES, Key, Part
+from ...schema.parts import BASE, RULES, Key, ValuePart
 from ...schema.sameness import is_same
 from ...schema.stored_format import keeps_rules
 from .consequences import Consequence, ConsequenceKind, Loss
@@ -286,7 +286,7 @@ def _listed(state: SettingState, keys: set[Key], wording: Wording) -> str:
     return short_list(sorted(names), MAX_CHARACTERS, MAX_NAMED, write=str)
 
 
-def _part_in_words(state: SettingState, key: Key, part: Part, wording: Wording) -> str:
+def _part_in_words(state: SettingState, key: Key, part: ValuePart, wording: Wording) -> str:
     def quoted(name: object) -> str:
         return quoted_if_word(shorten(text_of(name, is_exact=True), MAX_NAME_CHARACTERS))
 

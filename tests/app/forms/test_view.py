@@ -77,7 +77,7 @@ def test_cluster_without_a_leader_keeps_the_input(
     ("error", "text"),
     [
         (OutcomeUnknownError("id"), "the change may still take effect"),
-        (ConflictError(["LIMIT"]), "has changed Limit in the meantime"),
+        (ConflictError(["LIMIT"]), "Limit was changed in the meantime"),
         (InvalidCommandError("Refused."), "Refused."),
         (ValidationError({"MOST": "Too few."}), "Too few."),
     ],

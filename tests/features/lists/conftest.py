@@ -68,7 +68,7 @@ def page(name):
 
 
 def who_has(flag):
-    return [user for user in CUSTOMERS if config.context(user=user)[flag]]
+    return [user for user in CUSTOMERS if config.context(user=user, org=None)[flag]]
 
 
 def on_for(*conditions):

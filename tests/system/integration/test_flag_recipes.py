@@ -19,6 +19,7 @@ from django.urls import path
 from django.utils import timezone
 
 from raft_config import Conditional, config, pytest_plugin, rollouts
+from raft_config.exceptions import UnavailableError
 
 from ...support.project import ROOT
 from ...support.rollouts import Supervisor
@@ -193,7 +194,8 @@ def test_two_flags_and_a_task_follow_one_list_of_customers(follow, settings, cli
     settings.MIDDLEWARE = [*settings.MIDDLEWARE, f"{__name__}.customer_middleware"]
     assert (answers("deli"), answers("florist")) == ({True}, {False})
     assert not has(client, "NEW_CHECKOUT")
-    assert not config.context(customer="deli").NEW_CHECKOUT
+    with pytest.raises(UnavailableError, match="Pass in_beta="):
+        config.context(customer="deli").get("NEW_CHECKOUT")
 
     config.BETA_CUSTOMERS = ["florist"]
 
