@@ -1,9 +1,12 @@
 """A visitor who cannot be looked up gets an error. One who lacks something skips its rules."""
 
+from decimal import InvalidOperation
+
 import pytest
 import requests
 from django.contrib.auth.models import AnonymousUser, Group, User
 from django.core.exceptions import ValidationError
+from django.core.signing import SignatureExpired
 from django.db import OperationalError, connection
 from django.http import HttpResponse
 from django.template import engines
@@ -99,7 +102,18 @@ def test_project_test_without_a_database_gets_the_base_value(update_raft_config,
 # -- something is missing
 
 
-@pytest.mark.parametrize("error", [AttributeError, KeyError, TypeError, Group.DoesNotExist])
+@pytest.mark.parametrize(
+    "error",
+    [
+        AttributeError,
+        KeyError,
+        TypeError,
+        Group.DoesNotExist,
+        SignatureExpired,
+        StopIteration,
+        InvalidOperation,
+    ],
+)
 def test_missing_profile_skips_only_its_rules_after_one_call(update_raft_config, caplog, error):
     calls = []
 
