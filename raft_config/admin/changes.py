@@ -140,11 +140,13 @@ def request_rows(
         )
 
 
-def applied_rows(history: Sequence[records.Change], user: Any) -> Iterator[ChangeRow]:
-    """One row per log entry in `history`."""
+def applied_rows(
+    history: Sequence[records.Change], user: Any, plans: Sequence[Plan]
+) -> Iterator[ChangeRow]:
+    """One row per log entry in `history`. `plans` holds what those entries scheduled."""
     changeable = permissions.changeable(user)
-    plans = {plan.index: plan for plan in records.plans_at({change.index for change in history})}
-    ends = dict(zip(history, end_times(history, plans.values()), strict=True))
+    plan_at = {plan.index: plan for plan in plans}
+    ends = dict(zip(history, end_times(history, plans), strict=True))
     # The old value of one row is the new value of the next, and a long list is slow to decode.
     style = HtmlStyle(read_side=lru_cache(maxsize=3)(past_side_of))
     for index, group in groupby(history, key=lambda change: change.index):
@@ -168,7 +170,7 @@ def applied_rows(history: Sequence[records.Change], user: Any) -> Iterator[Chang
             may_change=may_change,
             ends_at=moment(ends[changes[0]]) if len(times) == 1 else None,
             more=len(changes[MAX_STEPS:]),
-            can_undo=may_change and not is_end and not _is_too_late(plans.get(index), times),
+            can_undo=may_change and not is_end and not _is_too_late(plan_at.get(index), times),
         )
 
 

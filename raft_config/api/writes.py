@@ -27,7 +27,7 @@ from .. import history, permissions
 from ..approvals import requests
 from ..conf.translation import localized_message
 from ..exceptions import ConflictError, OutcomeUnknownError
-from ..exchange.json_values import is_sent_back
+from ..exchange import json_values
 from ..history.states import current_state
 from ..live import wait_until_applied
 from ..live.cache import latest
@@ -287,7 +287,9 @@ def clean_values(
         setting = declared()[name]
         if not setting.is_secret and sent == setting.to_json(latest().values[name]):
             return setting.from_json(sent)
-        if setting.kind.stored == "timedelta" and is_sent_back(current_state(name), sent):
+        if setting.kind.stored == "timedelta" and json_values.is_sent_back(
+            current_state(name), sent
+        ):
             return setting.from_json(sent)
         return setting.clean_json(sent)
 

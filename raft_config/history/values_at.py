@@ -25,7 +25,7 @@ from ..conf.translation import localized_message
 from ..exceptions import UnknownPastError, noop
 from ..live.cache import state, with_texts
 from ..live.pins import current, pinned, pinned_to
-from ..live.reader import Reader, ReadsMany, unknown_attribute
+from ..live.reader import ContextReader, Reader, ReadsMany, given_visitor, unknown_attribute
 from ..live.setting_state import setting_state_of
 from ..live.value_set import Loaded
 from ..live.visiting import value_for_visitor
@@ -50,7 +50,7 @@ class TimeReader(ReadsMany):
 
     def context(self, request: HttpRequest | None = None, **known: Any) -> TimeReader:
         """Read for a given visitor, with the arguments of `config.context`."""
-        return TimeReader(self._moment, Reader()._context(request, **known))  # noqa: SLF001 - ours
+        return TimeReader(self._moment, ContextReader(Reader(), given_visitor(request, known)))
 
     def __getitem__(self, name: str) -> Any:
         with self._visit:

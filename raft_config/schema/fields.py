@@ -30,9 +30,8 @@ from django.utils.functional import Promise
 from django.utils.translation import gettext_lazy as _
 
 from .. import schema  # submodules are loaded on first use
-from ..conf.translation import localized_message
 from ..exceptions import SchemaError
-from .strict_json import parse_json, plain_value
+from .strict_json import parse_json, plain_value, validation_error
 from .text import (
     empty_word,
     is_empty_word,
@@ -324,7 +323,7 @@ class JSONField(forms.JSONField):
         try:
             parsed = parse_json(value) if value.strip() else None
         except SchemaError as error:
-            problem = _("The value %(problem)s.") % {"problem": localized_message(error)}
+            (problem,) = validation_error(error).messages
             if isinstance(error.__cause__, json.JSONDecodeError):
                 problem = f"{self.error_messages['invalid']} {problem}"
             raise ValidationError(problem, "invalid") from error

@@ -52,11 +52,11 @@ class Parts(dict[Key, ValuePart]):
         """`has_order` is False for a named list."""
         self.whole = whole
         self._has_order = has_order
-        self._sequences: dict[Key, list[Key]] = {}
+        self.sequences: dict[Key, list[Key]] = {}
         self._add_value(BASE, whole.value)
         rules = _numbered(_parts_of_rules(whole))
-        self._sequences[RULES] = [(*RULES, key) for key in rules]
-        self.update(zip(self._sequences[RULES], rules.values(), strict=True))
+        self.sequences[RULES] = [(*RULES, key) for key in rules]
+        self.update(zip(self.sequences[RULES], rules.values(), strict=True))
 
     def _add_value(self, key: Key, value: Any, name: str | None = None) -> None:
         if isinstance(value, dict):
@@ -70,7 +70,7 @@ class Parts(dict[Key, ValuePart]):
             }
             self.update(items)
             if self._has_order:
-                self._sequences[key] = list(items)
+                self.sequences[key] = list(items)
         else:
             self[key] = ValuePart(key_of(value), value, name)
 
@@ -78,13 +78,13 @@ class Parts(dict[Key, ValuePart]):
         """The parts that only one of the two versions has, or that are not the same in both."""
         keys = self.keys() ^ other.keys()
         keys |= {key for key in self.keys() - keys if self[key].content != other[key].content}
-        for key in self._sequences.keys() & other._sequences.keys():
-            if self._order_of(key, keys) != other._order_of(key, keys):
+        for key in self.sequences.keys() & other.sequences.keys():
+            if self.order_of(key, keys) != other.order_of(key, keys):
                 keys.add((*key, ORDER))
         return keys
 
-    def _order_of(self, sequence: Key, left_out: Collection[Key]) -> list[object]:
-        keys = [key for key in self._sequences[sequence] if key not in left_out]
+    def order_of(self, sequence: Key, left_out: Collection[Key]) -> list[object]:
+        keys = [key for key in self.sequences[sequence] if key not in left_out]
         if sequence != RULES:
             return list(keys)
         # The order of neighbours with the same value makes no difference to any visitor.
@@ -102,11 +102,11 @@ class Parts(dict[Key, ValuePart]):
     def _merged_rules(self, source: Parts, keys: Collection[Key]) -> list[tuple[str, Any]]:
         # A new name joins the rule that has the other names of its own.
         counterparts = {}
-        for key in source._sequences[RULES]:
+        for key in source.sequences[RULES]:
             if key in self and self[key].content == source[key].content:
                 counterparts[source[key].position] = self[key].position
         # In reverse, so that a new rule stays just below the one that it follows in `source`.
-        order = _merged_order(self._sequences[RULES][::-1], source._sequences[RULES][::-1], keys)
+        order = _merged_order(self.sequences[RULES][::-1], source.sequences[RULES][::-1], keys)
         rules: defaultdict[int, list[ValuePart]] = defaultdict(list)
         for key in reversed(order):
             if key in keys:

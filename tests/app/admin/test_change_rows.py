@@ -32,7 +32,7 @@ def test_automatic_start_can_be_undone_but_an_automatic_end_cannot(admin_user):
         with time_machine.travel(at(hour)):
             get_node().tick()
 
-    end, start = applied_rows(history.changes(), admin_user)
+    end, start = applied_rows(history.changes(), admin_user, list(history.plans()))
 
     assert (start.author.automatic_event, start.can_undo) == ("Started automatically", True)
     assert (end.author.automatic_event, end.can_undo) == ("Ended automatically", False)
@@ -40,7 +40,7 @@ def test_automatic_start_can_be_undone_but_an_automatic_end_cannot(admin_user):
 
 def test_change_without_a_user_is_attributed_to_its_origin(admin_user):
     config.LIMIT = 20
-    (row,) = applied_rows(history.changes(), admin_user)
+    (row,) = applied_rows(history.changes(), admin_user, list(history.plans()))
     assert row.author.name == "Python"
 
 
@@ -48,7 +48,7 @@ def test_viewer_is_not_offered_an_undo():
     viewer = User.objects.create_user("vera")
     viewer.user_permissions.add(Permission.objects.get(codename="view_storedvalue"))
     config.LIMIT = 20
-    (row,) = applied_rows(history.changes(), viewer)
+    (row,) = applied_rows(history.changes(), viewer, list(history.plans()))
     assert not row.can_undo
 
 

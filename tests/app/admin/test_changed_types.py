@@ -110,11 +110,11 @@ def test_adding_a_line_does_not_replace_the_list(editor, retype):
 
 @pytest.mark.slow
 def test_only_its_own_page_saves_it_untouched(editor, retype):
-    retype("5", Setting(1))
+    retype("2030-01-31 08:00", Setting(None, type=dt.datetime | None))  # it has no time zone
     editor.send(LIST, LIMIT="20")
-    assert (config.LIMIT, config.KEY) == (20, 1)
+    assert (config.LIMIT, config.KEY) == (20, None)
     editor.send(OWN_PAGE)
-    assert config.KEY == 5
+    assert config.get("KEY") == timezone.make_aware(dt.datetime.fromisoformat("2030-01-31 08:00"))
 
 
 def test_it_can_be_reset(editor, retype):
