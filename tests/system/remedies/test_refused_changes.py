@@ -99,7 +99,7 @@ def test_picture_is_accepted_by_the_path_of_a_whole_file(shared: Cluster) -> Non
     assert "staff.svg" in show(shared, "explain", "LOGO", "--user=admin")
 
 
-@pytest.mark.follows("A condition cannot be read", "The visitor to explain")
+@pytest.mark.follows("A condition cannot be read", "The visitor of `explain`")
 def test_conditions_decide_with_the_narrower_one_first(shared: Cluster) -> None:
     words = ("set", "SALE_PERCENT=10")
     staff, users = ("--when", "staff", "30"), ("--when", "authenticated", "20")
