@@ -74,6 +74,7 @@ from raft_config import config, history
 
 lists = ("FEES", "OPENING_TIMES", "REMINDERS", "DEVICES", "MODES", "MANAGERS")
 usual = {"ip": "192.0.2.1", "time": time(12), "email": "a@example.de", "plan": "pro"}
+usual |= {"company": None, "age": None}
 visitors = [
     {},
     {"ip": "10.1.2.3"},
