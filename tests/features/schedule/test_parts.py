@@ -7,7 +7,7 @@ from raft_config.exceptions import ConflictError
 from raft_config.writing.planning.reverts import plan_restore
 from tests.app.admin.conftest import EDIT, SCHEDULES, changed, text_of
 
-from .conftest import PAGE, at, by_clinic, prices, when
+from .conftest import CLINICS, PAGE, at, by_clinic, prices, when
 
 LOOK = f"{EDIT}?group=Look"
 RATES = f"{EDIT}?name=RATES"
@@ -100,6 +100,26 @@ def test_correction_of_a_scheduled_price_reaches_its_copy(editor):
     config.set("PRICE", by_clinic(60, north=85, south=75), apply_at=at(4))
     keep_both(editor, ask(editor, f"{SCHEDULES}{first}/edit/", then__0="90"))
     assert timeline()[1:] == [by_clinic(60, north=90, south=70), by_clinic(60, north=90, south=75)]
+
+
+def test_correction_that_reaches_a_copy_keeps_its_reason(editor):
+    first = config.set("PRICE", by_clinic(60, north=85, south=70), apply_at=at(2), comment="Rent")
+    config.set("PRICE", by_clinic(60, north=85, south=75), apply_at=at(4))
+    keep_both(editor, ask(editor, f"{SCHEDULES}{first}/edit/", then__0="90"))
+    assert "Rent" in history.scheduled()[0].note.comment
+
+
+def test_narrowed_rule_is_named_if_a_later_value_has_the_wide_one(editor):
+    config.set("PRICE", by_clinic(60, north=80, south=75), apply_at=at(4))
+    review = ask(editor, if__0="clinic is north and staff")
+    assert "It brings back “north” (rule value: 80). It drops “north”" in text_of(review)
+
+
+def test_new_name_keeps_its_value_if_a_later_change_gives_its_rule_another(editor):
+    config.set("PRICE", by_clinic(60, north=85, south=70), apply_at=at(4))
+    keep_both(editor, ask(editor, if__0="clinic is one of north, east"))
+    later = config.at(at(5))
+    assert [later.context(clinic=clinic).PRICE for clinic in CLINICS] == [85, 70, 80]
 
 
 def test_cancellation_of_a_whole_value_is_not_undone_over_a_later_edit():
