@@ -178,8 +178,7 @@ def test_query_of_an_async_view_reports_its_own_error_and_not_a_timeout(caplog):
     async def view():
         return config.context(slow=lambda: next(iter(Group.objects.filter(pk=0)))).CHECKOUT
 
-    with pytest.raises(UnavailableError):
-        asyncio.run(view())
+    assert asyncio.run(view()) is False
     assert "TimeoutError" not in caplog.text
     assert "StopIteration" in caplog.text
 
