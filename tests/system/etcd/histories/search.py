@@ -43,6 +43,7 @@ class History:
             "TRAILING_ENTRIES": self.random.choice([0, 1]),
             "WRITE_TIMEOUT_SECONDS": 30,
         }
+        self.has_login = etcd.has_login
         self.nodes = [nodes.Node(name, folder, empty_database, options) for name in "abc"]
         self.weights = WEIGHTS | THEMES[seed % len(THEMES)]
         self.backups = []
@@ -228,7 +229,14 @@ class History:
                 self.poll(node)
                 lost = before - self.changes_of(node)
                 assert not lost, f"A node discards changes: {node.node_id} had {lost}"
-        return {node.node_id: node.worker.call(nodes.observe) for node in self.running}
+        return {node.node_id: self.observe(node) for node in self.running}
+
+    def observe(self, node):
+        if self.has_login:
+            # The node before it may have waited for a whole timeout, with a token from before a
+            # restore. A real driver would have polled meanwhile.
+            self.poll(node)
+        return node.worker.call(nodes.observe)
 
     def check(self):
         seen = self.settle()
