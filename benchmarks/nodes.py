@@ -47,6 +47,11 @@ class MeasuredCluster(Cluster):
     access_logs: str = ""
     """The folder in which gunicorn lists each node's requests, if it should."""
 
+    @property
+    def is_single_site(self) -> bool:
+        """Unlike in the demo, others can join a lone node without its restart, so it has PEERS."""
+        return False
+
     def environment(self, node: Node) -> dict[str, str]:
         """What every process of the node is started with."""
         found = Cluster.environment(self, node)

@@ -97,6 +97,11 @@ class Cluster:
             for place, node_id in enumerate(string.ascii_lowercase[: self.size])
         )
 
+    @property
+    def is_single_site(self) -> bool:
+        """With PEERS, even one node counts as a cluster, in which rules do not follow a rename."""
+        return self.size == 1
+
     def node(self, node_id: str) -> Node:
         for node in self.nodes:
             if node.node_id == node_id:
@@ -106,9 +111,7 @@ class Cluster:
 
     def environment(self, node: Node) -> dict[str, str]:
         """What demo_site.settings reads."""
-        # With PEERS, even one node counts as a cluster, in which rules do not follow a rename.
-        has_peers = self.size > 1 and not node.join
-        peers = self.nodes[: self.founders] if has_peers else ()
+        peers = () if self.is_single_site or node.join else self.nodes[: self.founders]
         return {
             "DJANGO_SETTINGS_MODULE": "demo_site.settings",
             "NODE_ID": node.node_id,
