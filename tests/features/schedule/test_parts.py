@@ -95,6 +95,25 @@ def test_cancellation_names_the_later_change_that_has_a_copy_of_it(editor):
     assert "It brings back “north” (rule value: 85)." in editor.text(f"{SCHEDULES}{first}/cancel/")
 
 
+def test_change_that_is_moved_behind_another_does_not_undo_that(editor):
+    first = config.set("PRICE", by_clinic(60, north=85, south=70), apply_at=at(2))
+    config.set("PRICE", by_clinic(60, north=85, south=75), apply_at=at(4))
+    review = ask(editor, f"{SCHEDULES}{first}/edit/", **when(6))
+    assert "It brings back “south” (rule value: 70)." in text_of(review)
+    keep_both(editor, review)
+    assert timeline()[-1] == by_clinic(60, north=85, south=75)
+
+
+def test_share_that_outlasts_an_offer_keeps_its_visitors(editor):
+    config.PRICE = by_clinic(60)
+    offer = Conditional(60, {"clinic is north": 40}, salt="spring")
+    config.set("PRICE", offer, expires_at=at(4))
+    share = {"if-1": "10 %", "then-1": "55"}
+    keep_both(editor, ask(editor, **share, **when()))
+    assert [value.salt for value in timeline()] == ["spring", "spring"]
+    assert timeline()[-1].cases == Conditional(60, {"10 %": 55}).cases
+
+
 def test_correction_of_a_scheduled_price_reaches_its_copy(editor):
     first = config.set("PRICE", by_clinic(60, north=85, south=70), apply_at=at(2))
     config.set("PRICE", by_clinic(60, north=85, south=75), apply_at=at(4))
