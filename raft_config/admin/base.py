@@ -31,7 +31,6 @@ from .. import permissions
 from ..approvals import requests
 from ..cluster.report.finding_types import Finding
 from ..cluster.report.status import is_single_site
-from ..exceptions import RaftConfigError
 from ..forms.media import media_html
 from ..health import log_quietly
 from ..live.shown_accounts import shown_accounts
@@ -42,7 +41,7 @@ from ..schema import declared
 from ..schema.masking import revealing_unknown
 from ..storage.write_faults import is_outage
 from ..writing.admitting import gate
-from ..writing.sending.delivery import Write, catch_up_to_plan, recording_writes
+from ..writing.sending.delivery import Write, recording_writes
 from . import database_failures, problems
 from .carried_input import fits, inline_uploads, is_upload, posted_fields, seal_fields, unseal
 from .change_preview import ASKS_FOR_EFFECT
@@ -376,10 +375,7 @@ def _call_view(request: HttpRequest, view: View, captured: dict[str, Any]) -> Ht
     except PageError as error:
         if not request.POST or error.problem.status != HTTPStatus.NOT_FOUND:
             raise
-    try:
-        catch_up_to_plan()
-    except RaftConfigError as error:
-        raise PageError(problems.not_current(error)) from error
+    problems.require_current()
     return view(request, **captured)
 
 

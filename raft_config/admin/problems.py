@@ -23,6 +23,7 @@ from ..exceptions import (
 from ..permissions import viewable
 from ..schema import labels_of
 from ..writing.forecasting.later_values import FROM_TIME
+from ..writing.sending.delivery import catch_up_to_plan
 from .wording import WORDING
 
 
@@ -125,14 +126,15 @@ def problem_of(error: RaftConfigError, *, has_input: bool) -> PageProblem:
     return replace(problem, status=HTTPStatus.SERVICE_UNAVAILABLE, is_cluster_problem=True)
 
 
-def not_current(error: RaftConfigError) -> PageProblem:
-    """The message for an error of `catch_up`."""
-    return PageProblem(
-        _("This node cannot confirm that its values are current."),
-        message_of(error),
-        _("Reload this page in a moment."),
-        HTTPStatus.SERVICE_UNAVAILABLE,
-    )
+def require_current() -> None:
+    """Catch up with the leader. If that fails, raise PageError with the message for the error."""
+    try:
+        catch_up_to_plan()
+    except RaftConfigError as error:
+        headline = _("This node cannot confirm that its values are current.")
+        advice = _("Reload this page in a moment.")
+        problem = PageProblem(headline, message_of(error), advice, HTTPStatus.SERVICE_UNAVAILABLE)
+        raise PageError(problem) from error
 
 
 def with_lost_files_advice(problem: PageProblem) -> PageProblem:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from raft_config import Setting, config
-from raft_config.admin import base, plan_review, saving
+from raft_config.admin import problems, saving
 from raft_config.exceptions import UnavailableError
 from raft_config.proposals import cancel_schedule
 from raft_config.writing.planning.reverts import plan_restore
@@ -96,7 +96,7 @@ def on_catching_up(monkeypatch):
     """Set what happens when a page asks the leader for the entries that this node lacks."""
 
     def set_action(action):
-        for module in (base, plan_review, saving):
+        for module in (problems, saving):
             monkeypatch.setattr(module, "catch_up_to_plan", lambda *_request_id: action())
 
     return set_action
