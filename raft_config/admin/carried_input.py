@@ -9,7 +9,7 @@ Base64, and returned to the person who typed it.
 from __future__ import annotations
 
 from base64 import b64decode, b64encode
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from typing import Final
 from urllib.parse import quote
 
@@ -33,11 +33,11 @@ SPARE_BYTES: Final = 20_000
 Fields = Iterable[tuple[str, str]]
 
 
-def posted_fields(posted: QueryDict) -> list[tuple[str, str]]:
-    """The posted fields, except the CSRF token and buttons (names that start with "_")."""
+def posted_fields(posted: QueryDict, but: Collection[str] = ()) -> list[tuple[str, str]]:
+    """The posted fields, except `but`, the CSRF token and buttons (names that start with "_")."""
     fields: list[tuple[str, str]] = []
     for name, values in posted.lists():
-        if name != "csrfmiddlewaretoken" and not name.startswith("_"):
+        if name != "csrfmiddlewaretoken" and name not in but and not name.startswith("_"):
             fields.extend((name, value) for value in values)
     return fields
 

@@ -14,7 +14,7 @@ from django.utils.safestring import SafeString
 
 from ..history import records
 from ..history.decoding import Change
-from ..live.setting_state import state_in
+from ..live.setting_state import before_and_after
 from ..schema import label_of
 from ..schema.sameness import is_same
 from ..schema.stored_format import UnreadableValue
@@ -161,8 +161,7 @@ class SettingInput:
 
 
 def _alters_base_value(change: Change) -> bool:
-    old = state_in(change.name, change.old_text)
-    new = state_in(change.name, change.new_text)
+    old, new = before_and_after(change)
     return not is_same(old.value, new.value)
 
 

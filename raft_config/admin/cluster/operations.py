@@ -9,7 +9,7 @@
 from __future__ import annotations
 
 import logging
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from http import HTTPStatus
 from typing import Any, Final
@@ -32,6 +32,7 @@ from ...node.node import get_node
 from ...writing.building.command_builder import username_of
 from ..base import PageAdmin
 from ..csrf import is_confirmation
+from ..database_failures import OPERATION_FAILED
 from ..fingerprints import fingerprint_of, is_as_shown
 from ..problems import CHANGED_MEANWHILE, PageProblem
 
@@ -165,9 +166,7 @@ def _operation_problem(
         return PageProblem(_("Nothing was changed."), cause, "", HTTPStatus.CONFLICT)
     if is_preview:
         return PageProblem(_("Nothing was changed."), cause, "", HTTPStatus.SERVICE_UNAVAILABLE)
-    advice = _("Check the cluster page. It is safe to repeat the operation.")
-    headline = _("The operation failed, or its outcome is unknown.")
-    return PageProblem(headline, cause, advice, HTTPStatus.SERVICE_UNAVAILABLE)
+    return replace(OPERATION_FAILED, detail=cause)
 
 
 def _audit(operation: Operation, text: str) -> None:

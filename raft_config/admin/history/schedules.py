@@ -131,9 +131,7 @@ class ScheduledPages(PageAdmin):
         view = SavingView(self, request)
         request_id = ""
         if view.is_confirmed and view.form.is_valid():
-            typed = sorted(
-                (name, value) for name, value in posted_fields(request.POST) if name != "comment"
-            )
+            typed = sorted(posted_fields(request.POST, but=["comment"]))
             request_id = view.form.request_id(request.path, typed)
         if response := view.respond_to_retry(request_id):
             return response

@@ -145,8 +145,7 @@ class RolloutPage(SavingView):
     def _reviewed_fields(self) -> list[tuple[str, str]]:
         """The hidden fields with which a review page sends the same form again, confirmed."""
         left_out = {*self.form.carries(), "comment"}
-        posted = posted_fields(self.request.POST)
-        return [(name, value) for name, value in posted if name not in left_out]
+        return posted_fields(self.request.POST, but=left_out)
 
     def report_saved(self, outcome: WriteOutcome) -> None:
         if self.action:
