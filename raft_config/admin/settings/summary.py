@@ -127,13 +127,8 @@ class Summary:
         return "some" if details.conditional else "plain"
 
     @property
-    def line(self) -> str:
-        """The current state, in a few words."""
-        return self._line(self._wording)
-
-    @property
     def line_pieces(self) -> list[Piece]:
-        """`line`, split so that each named list can be a link."""
+        """The current state, in a few words, split so that each named list can be a link."""
         marking = BRIEF._replace(describe=partial(marked_audience, self.details.user))
         return pieces_of(self._line(marking))
 
@@ -168,7 +163,7 @@ class Summary:
 
     @property
     def aside(self) -> str:
-        """A remark that completes `line`, or ""."""
+        """A remark that completes the line, or ""."""
         details = self.details
         if details.is_off:
             return "" if details.setting.is_flag else _("its conditions are switched off")
@@ -178,7 +173,7 @@ class Summary:
 
     @property
     def more(self) -> str:
-        """The text after `line` in the list: a request, what visitors will get, or `aside`."""
+        """The text after the line in the list: a request, what visitors will get, or `aside`."""
         state = self.details.state
         if state.requests:
             return self._request(self._requests[0]).text

@@ -53,7 +53,7 @@ def details(user=None, **more):
 
 def line():
     summary = Summary(details())
-    return summary.line, summary.more
+    return "".join(piece.text for piece in summary.line_pieces), summary.more
 
 
 # -- the state

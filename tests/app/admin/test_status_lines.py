@@ -38,9 +38,14 @@ def summary_of(name, user=ADA):
     return Summary(details[name])
 
 
+def line_of(summary):
+    return "".join(piece.text for piece in summary.line_pieces)
+
+
 def status_of(name, user=ADA):
     summary = summary_of(name, user)
-    text = f"{summary.line} · {summary.more}" if summary.more else summary.line
+    line = line_of(summary)
+    text = f"{line} · {summary.more}" if summary.more else line
     text = text.replace("\N{NO-BREAK SPACE}", " ")
     button = summary.action.label if summary.action else None
     return Status(text, summary.tone, button, summary.needs_attention)
@@ -82,7 +87,7 @@ def test_flag_that_is_scheduled_to_be_on_can_be_switched_off_in_advance():
     config.OPEN = False
     config.set("OPEN", True, apply_at=in_days(1))
     summary = summary_of("OPEN")
-    assert (summary.line, summary.switch.label) == ("Off", "Switch off")
+    assert (line_of(summary), summary.switch.label) == ("Off", "Switch off")
 
 
 def test_flag_that_is_temporarily_off_can_be_switched_off_before_it_returns():
@@ -255,7 +260,7 @@ def test_rollout_behind_a_variable_is_not_shown_as_running(update_raft_config, m
     update_raft_config(SETTINGS={"LIMIT": Setting(10, env="SHOP_LIMIT")})
 
     summary = summary_of("LIMIT")
-    assert (summary.line, summary.is_plain, summary.action) == ("7 for everybody", True, None)
+    assert (line_of(summary), summary.is_plain, summary.action) == ("7 for everybody", True, None)
 
 
 def test_only_a_stored_value_behind_a_variable_is_called_overridden(
