@@ -286,11 +286,6 @@ def _new_value_line(name: str, text: str | None) -> str:
     return f"{label_of(name)} → {BRIEF.served(state_in(name, text))}"
 
 
-def quoted(name: str, text: str | None) -> str:
-    """An encoded value, formatted for use in a sentence. None stands for the default."""
-    return BRIEF.quoted(state_in(name, text))
-
-
 def missing_driver() -> str:
     """A warning if nothing would apply a scheduled change on time, else ""."""
     if get_config().is_single_and_web_driven:

@@ -93,13 +93,9 @@ class Row:
         return any(use.attribute == "user" for use in self.details.uses)
 
     @property
-    def has_editor(self) -> bool:
-        return self.value is not None and is_editor(self.value.field.widget)
-
-    @property
     def without_script(self) -> str:
         """A textarea for browsers without JavaScript, if the editor has no visible input."""
-        if self.value is None or not self.has_editor:
+        if self.value is None or not is_editor(self.value.field.widget):
             return ""
         if isinstance(self.value.field.widget, forms.Textarea | forms.SelectMultiple):
             return ""

@@ -4,10 +4,9 @@ from __future__ import annotations
 
 import uuid
 from dataclasses import replace
-from typing import Any
 
 from django.core.exceptions import PermissionDenied
-from django.http import HttpRequest, HttpResponseBase
+from django.http import HttpRequest
 from django.utils.translation import gettext as _
 
 from ... import permissions
@@ -17,7 +16,7 @@ from ...schema import label_of
 from ...writing.planning.plan import ChangePlan, plan_switch
 from ..base import PageAdmin
 from ..plan_review import PlanReview
-from ..problems import PageError, PageProblem, bad_request, message_of
+from ..problems import PageError, bad_request, message_of
 from ..wording import BRIEF
 from .details import named_setting
 from .summary import switch_off_label
@@ -33,7 +32,6 @@ class SwitchPage(PlanReview):
             raise PermissionDenied
         button = _("Switch off for everybody") if off else _("Resume")
         self.is_emergency_stop = off
-        self.lead = ""
         if off and not setting.is_flag:
             state = current_state(self.name)
             button = switch_off_label(setting, state)
@@ -54,11 +52,6 @@ class SwitchPage(PlanReview):
             return ChangePlan({})
         # Rules that arrive while this is being saved must not be switched on unseen.
         return replace(plan_switch(self.name, off=False), expected={self.name: state.index})
-
-    def render(
-        self, template: str, title: str, problem: PageProblem | None, **context: Any
-    ) -> HttpResponseBase:
-        return super().render(template, title, problem, lead=self.lead, **context)
 
     def request_id(self) -> str:
         # Each switch-off gets a new request id. With the old one, a page that is submitted again
