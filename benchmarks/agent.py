@@ -33,9 +33,9 @@ def answer(request: dict[str, Any]) -> dict[str, object]:
     """
     from django.utils.module_loading import import_string  # noqa: PLC0415
 
+    from raft_config import config  # noqa: PLC0415 - needs Django set up
     from raft_config.exceptions import RaftConfigError  # noqa: PLC0415
     from raft_config.node.node import get_node  # noqa: PLC0415
-    from raft_config.writing import proposals  # noqa: PLC0415 - needs Django set up
 
     if "doctor" in request:
         from raft_config.cluster.report.doctor import examine_cluster  # noqa: PLC0415
@@ -49,11 +49,11 @@ def answer(request: dict[str, Any]) -> dict[str, object]:
             return {"result": import_string(request["call"])(**request.get("arguments", {}))}
         if "set" in request:
             seconds = float(str(request.get("timeout", 30)))
-            index = proposals.propose(
+            index = config.update(
                 {"SHOP_NAME": request["set"]},
                 timeout_seconds=seconds,
                 request_id=request.get("request_id"),
-            ).index
+            )
         node = get_node()
         state = node.state
     except RaftConfigError as error:

@@ -2,65 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
-from datetime import datetime
 from typing import Any
 
 from ..exceptions import ConflictError, InvalidCommandError
 from ..live.cache import latest
 from ..live.tracebacks import hides_secrets
 from ..schema.strict_json import plain_value
-from ..state_machine import Answer, Origin
-from .answering.from_python import write_from_python
-from .answering.options import SettingOptions, ValueOptions, as_datetime, expected_indexes
-from .building.command_builder import Author, expectations
+from ..state_machine import Answer
+from .answering.options import SettingOptions, ValueOptions
+from .building.command_builder import expectations
 from .planning.plan import ChangePlan, plan_switch, propose_plan
 from .planning.reverts import changed_since
 from .sending.delivery import earlier_answer, read_latest
-
-
-@hides_secrets
-def propose(
-    values: Mapping[str, Any],
-    *,
-    reset: Sequence[str] = (),
-    expected: Mapping[str, int] | None = None,
-    expected_index: int | Answer | None = None,
-    request_id: object = None,
-    timeout_seconds: float | None = None,
-    user: object = "",
-    comment: object = "",
-    origin: str = Origin.PYTHON,
-    apply_at: datetime | float | None = None,
-    expires_at: datetime | float | None = None,
-    switch: Mapping[str, bool] | None = None,
-) -> Answer:
-    """Set `values` and reset the names in `reset` in one entry, and wait until it is applied here.
-
-    `expected` maps a name to the index that last set it (0 if it is not set). `switch` maps a name
-    to whether it is switched off from now on (see `plan.plan_switch`). `DeclaredConfig` explains
-    the other arguments.
-
-    ValidationError (with an error_dict by name), InvalidCommandError, NotLeaderError,
-    UnavailableError, EntryLostError and ConflictError guarantee that this attempt changed nothing.
-    AwaitingApprovalError means that the change has become a request. After OutcomeUnknownError,
-    keep retrying with its request id.
-    """
-    # A single name would be read as a sequence of letters, and a generator can be read only once.
-    reset = (reset,) if isinstance(reset, str) else tuple(reset)
-    expected = expected_indexes("config.update", [*values, *reset], expected, expected_index)
-    plan = ChangePlan(
-        values,
-        reset,
-        expected=expected or {},
-        switch=switch or {},
-        apply_at=as_datetime(apply_at),
-        expires_at=as_datetime(expires_at),
-    )
-    return write_from_python(
-        lambda: plan, Author(user, comment, origin, request_id, timeout_seconds)
-    )
 
 
 def switch(names: Sequence[str], options: SettingOptions, *, off: bool) -> int:

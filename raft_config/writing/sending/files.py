@@ -39,7 +39,7 @@ _OVERHEAD_BYTES: Final = 1000
 
 
 def store_contents(texts: Iterable[str], submit: Callable[[MachineCommand], Any]) -> None:
-    """Replicate the contents that the nodes lack. Raises like `propose`."""
+    """Replicate the contents that the nodes lack. Raises like `config.set`."""
     files = {}
     for text in filter(_is_file, texts):
         for digest, name, size in _FILE.findall(text):
@@ -110,7 +110,7 @@ def _stored_size(digest: str) -> int:
 
 
 def drop_unused(submit: Callable[[MachineCommand], Any]) -> None:
-    """Drop the old files that nothing refers to. Raises like `propose`."""
+    """Drop the old files that nothing refers to. Raises like `config.set`."""
     before = time.time() - UNUSED_SECONDS
     unused = set(_contents().filter(stored_at__lt=before).values_list("pk", flat=True))
     for rows, columns in _columns_with_files():

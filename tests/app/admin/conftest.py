@@ -11,9 +11,9 @@ from django.contrib.auth.models import Permission
 from django.test import Client
 from django.utils import timezone
 
+from raft_config import config
 from raft_config.permissions import create_group_permissions
 from raft_config.schema import Setting
-from raft_config.writing import proposals
 from raft_config.writing.planning.plan import ChangePlan
 
 from ...support.html_forms import read_form
@@ -154,7 +154,7 @@ def elsewhere():
     """Somebody else's change: returns its index."""
 
     def change(*, reset=(), user="bob", **values):
-        return proposals.propose(values, reset=reset, user=user, origin="api").index
+        return config.update(values, reset=reset, user=user, origin="api")
 
     return change
 

@@ -14,7 +14,6 @@ from django.utils.functional import Promise
 from raft_config import config, history
 from raft_config.models import AnsweredRequest, LogEntry, Member, Snapshot
 from raft_config.state_machine import Command, Rewrite, encode_command
-from raft_config.writing import proposals
 from raft_config.writing.sending import delivery
 
 from .conftest import DIFF, EDIT, HISTORY, LIST, SCHEDULES, changed, markup_of, text_of
@@ -159,9 +158,9 @@ def test_error_about_a_hidden_setting_does_not_name_it(staff, failing):
 
 def test_scheduled_change_is_cancelled_only_by_who_may_change_all_of_it(staff):
     later = timezone.now() + timedelta(hours=1)
-    hidden = proposals.propose({"LIMIT": 1}, apply_at=later).index
-    mixed = proposals.propose({"LIMIT": 1, "SITE_NAME": "B"}, apply_at=later).index
-    own = proposals.propose({"SITE_NAME": "B"}, apply_at=later).index
+    hidden = config.update({"LIMIT": 1}, apply_at=later)
+    mixed = config.update({"LIMIT": 1, "SITE_NAME": "B"}, apply_at=later)
+    own = config.update({"SITE_NAME": "B"}, apply_at=later)
     changer = staff("change_group_look")
     page = changer.get(SCHEDULES)
     assert "LIMIT" not in markup_of(page)

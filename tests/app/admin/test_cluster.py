@@ -7,6 +7,7 @@ from unittest.mock import Mock
 
 import pytest
 
+from raft_config import config
 from raft_config.admin.cluster import charts
 from raft_config.admin.cluster.headlines import with_commands
 from raft_config.admin.cluster.operations import ACTIONS
@@ -18,7 +19,6 @@ from raft_config.models import Event, Sample
 from raft_config.node.node import get_node
 from raft_config.schema import MASK, Setting
 from raft_config.storage.journal_tables import SAMPLE_SECONDS
-from raft_config.writing import proposals
 
 from .conftest import SETTINGS, markup_of, text_of
 
@@ -82,7 +82,7 @@ def test_end_of_the_log_is_readable_and_tells_no_secret(editor, set_raft_config)
         SETTINGS={**SETTINGS, "KEY": secret},
         ENCRYPTION_KEYS=["for the tests only, and long enough for that"],
     )
-    proposals.propose({"KEY": "hunter2", "LIMIT": 77}, user="bob")
+    config.update({"KEY": "hunter2", "LIMIT": 77}, user="bob")
     text = editor.text(CLUSTER)
     assert f"KEY = {MASK}, LIMIT = 77 (bob)" in text
     assert "hunter2" not in text

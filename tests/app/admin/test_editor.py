@@ -19,7 +19,6 @@ from raft_config.admin.forms.why_and_when import WhenForm
 from raft_config.exceptions import OutcomeUnknownError
 from raft_config.models import StoredValue
 from raft_config.schema import Setting
-from raft_config.writing import proposals
 
 from ...support.html_forms import read_form
 from .conftest import (
@@ -139,7 +138,7 @@ def test_comment_or_time_without_a_change_is_not_ignored(editor, typed, expected
 def test_group_of_a_thousand_settings_can_be_saved(editor, update_raft_config):
     declared = {f"S{number:04}": Setting(number, group="Big") for number in range(1000)}
     update_raft_config(SETTINGS=declared)
-    proposals.propose(dict.fromkeys(declared, 2000))
+    config.update(dict.fromkeys(declared, 2000))
     editor.send(f"{EDIT}?group=Big&page=10", **{"value-S0999": "3000"})
     assert (config.S0998, config.S0999) == (2000, 3000)
 

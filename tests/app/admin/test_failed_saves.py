@@ -17,7 +17,6 @@ from raft_config.exceptions import (
     PeerUnavailableError,
     UnavailableError,
 )
-from raft_config.writing import proposals
 
 from ...support.html_forms import read_form
 from .conftest import (
@@ -106,7 +105,7 @@ def test_later_pages_tell_what_became_of_a_change_without_an_answer(editor, fail
     assert unknown in editor.text(LIST)
     assert unknown in editor.text(HISTORY)
     failing(None)
-    proposals.propose({"LIMIT": 30}, request_id=request_id)
+    config.update({"LIMIT": 30}, request_id=request_id)
     assert "Your last change was stored after all: LIMIT." in editor.text(LIST)
     assert "last change" not in editor.text(LIST)
 
@@ -117,7 +116,7 @@ def test_preview_after_an_unknown_outcome_is_no_conflict_with_oneself(editor, fa
     page = editor.send(LIMIT, LIMIT="30", status=503)
     failing(None)
     values, options = failing.calls[-1]
-    index = proposals.propose(values, **options).index  # it has taken effect after all
+    index = config.update(values, **options)  # it has taken effect after all
     again = editor.send_again(page, _preview="Preview")
     assert "Saved: LIMIT 10 → 30." in text_of(again)
     assert f"/{index}/revert/" in markup_of(again)

@@ -23,7 +23,6 @@ from raft_config.models import Change
 from raft_config.proposals import cancel_schedule
 from raft_config.schema import Setting
 from raft_config.state_machine import FireSchedule
-from raft_config.writing import proposals
 from raft_config.writing.sending import delivery
 
 from ...support.html_forms import read_form
@@ -95,9 +94,7 @@ def test_empty_history_says_so(editor):
 
 
 def test_entry_tells_who_when_from_where_why_and_what(editor):
-    proposals.propose(
-        {"LIMIT": 20, "OPEN": False}, user="bob", origin="api", comment="A <b>sale</b>"
-    )
+    config.update({"LIMIT": 20, "OPEN": False}, user="bob", origin="api", comment="A <b>sale</b>")
     page = editor.get(HISTORY)
     expected = text_of(page)
     assert "bob today" in expected
@@ -201,7 +198,7 @@ def test_setting_that_is_not_declared_any_more_is_shown_to_full_viewers(
 
 def test_planned_change_is_cancelled_from_its_line(editor):
     later = timezone.now() + timedelta(hours=1)
-    index = proposals.propose({"LIMIT": 30}, apply_at=later).index
+    index = config.update({"LIMIT": 30}, apply_at=later)
     link = f'href="/admin/raft_config/scheduledchange/{index}/cancel/"'
     assert link in markup_of(editor.get(HISTORY))
     cancel_schedule(index)
@@ -259,7 +256,7 @@ def test_difference_between_no_points_is_a_clear_400(editor):
 
 def test_planning_and_cancelling_are_in_the_history(editor, staff):
     later = timezone.now() + timedelta(hours=1)
-    planned = proposals.propose({"LIMIT": 30}, user="bob", comment="Sale", apply_at=later).index
+    planned = config.update({"LIMIT": 30}, user="bob", comment="Sale", apply_at=later)
     cancel_schedule(planned, user="carol", comment="No sale")
     page = editor.text(HISTORY)
     assert re.search(rf"carol today {TIME} No sale Cancelled: from .{{5,20}} LIMIT → to 30", page)
@@ -271,7 +268,7 @@ def test_planning_and_cancelling_are_in_the_history(editor, staff):
 
 
 def test_temporary_change_and_its_cancelled_end_are_shown_as_such(editor):
-    index = proposals.propose({"LIMIT": 30}, expires_at=timezone.now() + timedelta(hours=1)).index
+    index = config.update({"LIMIT": 30}, expires_at=timezone.now() + timedelta(hours=1))
     assert "LIMIT default → to 30 until to" in editor.text(HISTORY)
     cancel_schedule(index)
     assert "Kept for good: LIMIT 30" in editor.text(HISTORY)
@@ -279,8 +276,8 @@ def test_temporary_change_and_its_cancelled_end_are_shown_as_such(editor):
 
 def test_cancelled_end_of_a_change_that_was_scheduled_is_shown(editor):
     start = timezone.now() + timedelta(hours=1)
-    plan = proposals.propose({"LIMIT": 30}, apply_at=start, expires_at=start + timedelta(hours=1))
-    delivery.submit(FireSchedule.of(plan.index, start.timestamp()))
+    index = config.update({"LIMIT": 30}, apply_at=start, expires_at=start + timedelta(hours=1))
+    delivery.submit(FireSchedule.of(index, start.timestamp()))
     cancel_schedule(records.scheduled()[0].schedule_id)
     assert "Kept for good: LIMIT 30" in editor.text(HISTORY)
 
@@ -288,7 +285,7 @@ def test_cancelled_end_of_a_change_that_was_scheduled_is_shown(editor):
 def test_plan_is_shown_to_its_end_behind_many_changes(editor, elsewhere, monkeypatch):
     monkeypatch.setattr(pages, "MAX_PLANS", 1)
     later = timezone.now() + timedelta(hours=1)
-    proposals.propose({"NOTE": "word " * 200 + "Monday"}, reset=["COLOUR"], apply_at=later)
+    config.update({"NOTE": "word " * 200 + "Monday"}, reset=["COLOUR"], apply_at=later)
     elsewhere(LIMIT=20)
     page = editor.text(f"{HISTORY}?group=Look")
     assert "COLOUR → to default" in page
@@ -310,7 +307,7 @@ def test_plan_that_was_refused_is_not_in_the_history(editor, elsewhere):
     elsewhere(LIMIT=20)
     later = timezone.now() + timedelta(hours=1)
     with pytest.raises(ConflictError):
-        proposals.propose({"LIMIT": 30}, expected={"LIMIT": 0}, apply_at=later)
+        config.update({"LIMIT": 30}, expected={"LIMIT": 0}, apply_at=later)
     assert "Scheduled:" not in editor.text(HISTORY)
 
 

@@ -16,7 +16,6 @@ from raft_config.node.node import get_node
 from raft_config.proposals import cancel_schedule, edit_schedule
 from raft_config.state_machine import CancelSchedule
 from raft_config.storage.journal_tables import Measurements
-from raft_config.writing import proposals
 from raft_config.writing.sending import delivery
 
 from ...support.html_forms import read_form
@@ -29,7 +28,7 @@ def plan():
 
     def schedule(*, user="bob", comment="", **values):
         later = timezone.now() + timedelta(hours=1)
-        return proposals.propose(values, user=user, comment=comment, apply_at=later).index
+        return config.update(values, user=user, comment=comment, apply_at=later)
 
     return schedule
 
@@ -75,8 +74,8 @@ def test_node_that_nothing_drives_tells_why_a_change_is_late(editor, plan, updat
 
 def test_each_row_starts_from_what_the_row_before_it_leaves(editor):
     now = timezone.now()
-    proposals.propose({"LIMIT": 8}, apply_at=now + timedelta(hours=2))
-    proposals.propose(
+    config.update({"LIMIT": 8}, apply_at=now + timedelta(hours=2))
+    config.update(
         {"LIMIT": 6}, apply_at=now + timedelta(hours=1), expires_at=now + timedelta(hours=3)
     )
     page = editor.text(SCHEDULES)
@@ -87,7 +86,7 @@ def test_each_row_starts_from_what_the_row_before_it_leaves(editor):
 
 def test_end_of_a_temporary_value_that_was_changed_since_announces_no_change(editor, elsewhere):
     later = timezone.now() + timedelta(hours=1)
-    proposals.propose({"LIMIT": 30, "OPEN": False}, expires_at=later)
+    config.update({"LIMIT": 30, "OPEN": False}, expires_at=later)
     elsewhere(LIMIT=40)
     page = editor.text(SCHEDULES)
     assert ("OPEN" in page, "LIMIT" in page) == (True, False)

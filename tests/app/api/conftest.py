@@ -15,10 +15,9 @@ from rest_framework.authentication import SessionAuthentication, TokenAuthentica
 from rest_framework.exceptions import AuthenticationFailed
 from rest_framework.views import APIView
 
-from raft_config import permissions
+from raft_config import config, permissions
 from raft_config.models import StoredValue
 from raft_config.schema import Setting
-from raft_config.writing import proposals
 from tests.support.peers import PATIENCE_SECONDS, eventually
 
 PREFIX = "/api/settings/"
@@ -163,7 +162,7 @@ def server(uvicorn_server):
 
 def change(values=(), reset=(), **options):
     """Change settings beside the API; returns the index."""
-    return proposals.propose(dict(values), reset=reset, **options).index
+    return config.update(dict(values), reset=reset, **options)
 
 
 def problem(response, status, code):

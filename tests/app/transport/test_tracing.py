@@ -12,6 +12,7 @@ from opentelemetry.sdk.trace import TracerProvider
 from opentelemetry.sdk.trace.export import SimpleSpanProcessor
 from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanExporter
 
+from raft_config import config
 from raft_config.core.encoding import dump_json
 from raft_config.exceptions import OutcomeUnknownError, PeerUnavailableError
 from raft_config.schema import Setting
@@ -19,7 +20,6 @@ from raft_config.transport import tracing
 from raft_config.transport.auth import Signer
 from raft_config.transport.client import transport_for
 from raft_config.transport.wire import encode_envelope
-from raft_config.writing import proposals
 
 from ...support.peers import (
     PATIENCE_SECONDS,
@@ -123,7 +123,7 @@ def test_proposer_sends_the_leader_the_span_it_waits_in(node, spans, peer_url):
 
     node.transport.call = call_until_answered
     with pytest.raises(OutcomeUnknownError):
-        proposals.propose({"X": 2}, timeout_seconds=0)
+        config.update({"X": 2}, timeout_seconds=0)
     found = by_name(spans)
     write, ask = found["raft_config.write"], found["raft_config.propose"]
     assert ask.parent.span_id == write.context.span_id
@@ -210,7 +210,7 @@ def test_span_has_no_value_and_no_text_of_an_error(node, spans):
 
     node.transport.answers["propose"] = fail
     with pytest.raises(OutcomeUnknownError):
-        proposals.propose({"KEY": "hunter2"}, timeout_seconds=0.1)
+        config.update({"KEY": "hunter2"}, timeout_seconds=0.1)
     (found,) = spans()
     assert (found.name, found.status.description) == ("raft_config.write", "OutcomeUnknownError")
     assert "hunter2" not in found.to_json()

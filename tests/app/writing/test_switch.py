@@ -19,7 +19,7 @@ from raft_config.live.visitors import Visitor
 from raft_config.node.node import get_node
 from raft_config.schema import Setting, display_text
 from raft_config.signals import config_changed
-from raft_config.writing import proposals
+from raft_config.writing.planning.plan import ChangePlan
 from raft_config.writing.planning.reverts import plan_restore, plan_revert
 
 SETTINGS = {
@@ -198,7 +198,7 @@ def test_import_switches_off_but_resumes_only_if_the_file_says_so():
     assert plan_import(while_on, prune=True).is_empty
     assert plan_import(while_off, prune=True).is_empty
 
-    proposals.propose({}, reset=["CHECKOUT"], switch={"CHECKOUT": False, "SEARCH": False})
+    ChangePlan({}, reset=("CHECKOUT",), switch={"CHECKOUT": False, "SEARCH": False}).propose()
     plan_import(while_off).propose()
     assert (having(), config.SEARCH) == (set(), False)
     while_off["settings"]["CHECKOUT"]["switched_off"] = False

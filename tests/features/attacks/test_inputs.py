@@ -6,7 +6,7 @@ from itertools import product
 
 import pytest
 
-from raft_config.writing import proposals
+from raft_config import config
 
 from .conftest import addresses, tables
 
@@ -54,7 +54,7 @@ def urls(prefix):
 
 @pytest.mark.slow
 def test_odd_bodies_are_refused(site, admin_client):
-    proposals.propose({"MAX_ITEMS": 30})
+    config.update({"MAX_ITEMS": 30})
     before = tables()
     for url, method in product(urls(API), ("POST", "PUT", "PATCH")):
         # With a body that is wrong everywhere: without one, `resume/` is a valid change.

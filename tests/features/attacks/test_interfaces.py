@@ -15,7 +15,6 @@ from django.test import Client
 from raft_config import config
 from raft_config.models import ScheduledChange
 from raft_config.state_machine import Command
-from raft_config.writing import proposals
 from raft_config.writing.sending import delivery
 
 from .conftest import WORD, addresses, tables
@@ -59,8 +58,8 @@ def test_the_patterns_are_all_found():
 @pytest.fixture
 def facts(site):
     """A past, a secret, and something to come, all of the group Mail."""
-    index = proposals.propose({"PASSWORD": WORD, "SENDER": "a@example.com"}).index
-    proposals.propose({"SENDER": "b@example.com", "PASSWORD": f"{WORD}-2"}, comment="about mail")
+    index = config.update({"PASSWORD": WORD, "SENDER": "a@example.com"})
+    config.update({"SENDER": "b@example.com", "PASSWORD": f"{WORD}-2"}, comment="about mail")
     later = delivery.submit(
         Command("later", {"SENDER": config_text("c@example.com")}, apply_at=4e9)
     )

@@ -17,7 +17,6 @@ from raft_config.exceptions import InvalidImportError
 from raft_config.exchange import import_export
 from raft_config.models import StoredValue
 from raft_config.schema import Setting
-from raft_config.writing import proposals
 
 from ...support.html_forms import read_form
 
@@ -45,15 +44,15 @@ def site(set_raft_config, tmp_path, node):
 @pytest.fixture
 def token(site):
     """What the attacker has copied."""
-    proposals.propose({"PASSWORD": WORD})
+    config.update({"PASSWORD": WORD})
     return StoredValue.objects.get(name="PASSWORD").text
 
 
 @pytest.fixture
 def former(site, update_raft_config):
     """The index that set FORMER to the word, before another value, and before it was no secret."""
-    index = proposals.propose({"FORMER": WORD}).index
-    proposals.propose({"FORMER": "in force"})
+    index = config.update({"FORMER": WORD})
+    config.update({"FORMER": "in force"})
     released = {**SETTINGS, "FORMER": Setting("")}
     update_raft_config(SETTINGS=released)
     return index
@@ -120,7 +119,7 @@ def test_the_editor_does_not_show_a_token_that_its_page_never_carried(
     client, token, carried, button
 ):
     page = read_form(client.get(f"{EDIT}NOTE").content.decode())
-    proposals.propose({"NOTE": "of somebody else"})
+    config.update({"NOTE": "of somebody else"})
     page |= {carried: json.dumps({"NOTE": [1, token]}), "value-NOTE": "mine", button: "1"}
     response = client.post(f"{EDIT}NOTE", page)
     assert WORD not in response.content.decode()
