@@ -13,16 +13,8 @@ from typing import Any
 from ... import permissions
 from ...history import records
 from ...history.timeline_text import PLAIN, Wording
-from ...models import Change
 from ...schema import declared
-from ...state_machine import (
-    REQUEST,
-    AnyCommand,
-    CancelSchedule,
-    ChangeRequest,
-    Command,
-    decode_command,
-)
+from ...state_machine import AnyCommand, CancelSchedule, Command, decode_command
 from ...storage.log import DatabaseLog
 from ..forecasting.change_effects import effects_of, effects_of_cancelling
 from ..forecasting.consequences import Effects, muted_warnings
@@ -70,9 +62,7 @@ class Replay:
 
     def _command(self) -> AnyCommand | None:
         """The entry's command or, for an approval, the requested one. None if it was compacted."""
-        alias = records.database()
-        request_rows = list(Change.objects.using(alias).filter(index=self.index, name=REQUEST))
-        if request_rows:
-            return ChangeRequest.from_text(str(request_rows[0].new_text)).command
-        entries = DatabaseLog(alias).entries(self.index, max_entries=1, max_bytes=0)
+        for _index, request in records.request_events(index=self.index):
+            return request.command
+        entries = DatabaseLog(records.database()).entries(self.index, max_entries=1, max_bytes=0)
         return decode_command(entries[0].command) if entries else None

@@ -23,13 +23,12 @@ from ...schema.resolution import setting_of
 from ...schema.stored_format import parse_typed, typed_text, unknown_fields_in, with_fields
 from ...state_machine import (
     Answer,
-    ChangeRequest,
     Origin,
     Rewrite,
     Scheduled,
     State,
     is_internal,
-    read_scheduled,
+    is_request,
     text_key,
 )
 from ...storage.state_machine import DatabaseMachine
@@ -59,11 +58,8 @@ class StaleNames:
 
     def scheduled_for(self, name: str) -> list[Scheduled]:
         """The scheduled changes from which pruning removes this name, the earliest first."""
-        rows = []
-        for row in self.state.scheduled.values():
-            is_request = isinstance(read_scheduled(row), ChangeRequest)
-            if name in self.state.still_wanted(row) and not is_request:
-                rows.append(row)
+        changes = [row for row in self.state.scheduled.values() if not is_request(row)]
+        rows = [row for row in changes if name in self.state.still_wanted(row)]
         return sorted(rows, key=lambda row: (row.apply_at, row.schedule_id))
 
 
@@ -75,7 +71,7 @@ def find_stale() -> StaleNames:
     for row in state.scheduled.values():
         names = state.still_wanted(row)
         used.update(names)
-        if not isinstance(read_scheduled(row), ChangeRequest):
+        if not is_request(row):
             removable.update(names)
     in_rules = _stale_names_in_rules(state)
     removable -= in_rules.keys()
