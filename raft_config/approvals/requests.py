@@ -95,12 +95,8 @@ def find_request(number: int) -> ChangeRequest | None:
 def events(limit: int = 1, **filters: Any) -> Iterator[tuple[int, ChangeRequest]]:
     """Yield (index, request) each time a request was filed or closed, newest first."""
     for index, request in records.request_events(limit, **filters):
-        yield index, _with_current_names(request)
-
-
-def _with_current_names(request: ChangeRequest) -> ChangeRequest:
-    texts = records.under_present_names(request.texts)
-    return replace(request, texts=dict(sorted(texts.items())))
+        texts = records.under_present_names(request.texts)
+        yield index, replace(request, texts=dict(sorted(texts.items())))
 
 
 def why_outdated(request: ChangeRequest, reader: Any = None) -> str:

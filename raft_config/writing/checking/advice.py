@@ -228,13 +228,6 @@ def _names_in(clauses: Iterable[Clause], attribute: str) -> list[str]:
     return names
 
 
-def warnings_about_steps(
-    steps: Iterable[tuple[str, str]], reader: Any = None, wording: Wording = PLAIN
-) -> list[str]:
-    """The warnings for the steps of a roll-out, each a condition and its duration."""
-    return warnings_about(Conditional(None, list(steps)), reader, wording)
-
-
 def _operand_warnings(
     clause: Clause, known: Mapping[str, KnownValues], segments: Sequence[str], wording: Wording
 ) -> Iterator[str]:
