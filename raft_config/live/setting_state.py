@@ -211,12 +211,6 @@ class SettingState:
         return self.given
 
     @property
-    def has_switch(self) -> bool:
-        """Whether the setting can be switched off: it is a flag, or has conditions."""
-        is_flag = self.setting is not None and self.setting.is_flag
-        return is_flag or self.is_off or self.conditional is not None
-
-    @property
     def is_temporary_while_off(self) -> bool:
         """Whether it was switched off during a temporary value, which is still in force."""
         is_in_force = self.meanwhile_text == self.value_text != self.lasting.value_text

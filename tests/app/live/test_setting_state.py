@@ -51,7 +51,7 @@ def test_a_setting_that_nobody_has_changed_has_its_default_and_nothing_else():
 
     assert (state.in_force, state.is_default, state.index, state.stored_name) == (5, True, 0, None)
     assert (state.end, state.rollout, state.planned, state.requests) == (None, None, (), ())
-    assert not state.has_switch
+    assert not latest().has_switch("FEE")
 
 
 def test_a_setting_is_temporary_scheduled_switched_off_and_renamed_at_once(deploy):
@@ -156,11 +156,7 @@ def test_variable_of_the_environment_is_what_is_in_force(deploy, monkeypatch):
 
 def test_only_a_flag_or_a_value_with_conditions_has_a_switch():
     def switches():
-        states = current_states(["CHECKOUT", "FEE"]).values()
-        assert [state.has_switch for state in states] == [
-            *map(latest().has_switch, ["CHECKOUT", "FEE"])
-        ]
-        return [state.has_switch for state in states]
+        return [latest().has_switch(name) for name in ("CHECKOUT", "FEE")]
 
     assert switches() == [True, False]
     config.FEE = Conditional(5, {"staff": 0})
@@ -172,7 +168,7 @@ def test_only_a_flag_or_a_value_with_conditions_has_a_switch():
 
 def test_removed_setting_has_no_value_and_no_switch():
     state = state_in("GONE", '{"type":"bool","value":true}')
-    assert (state.in_force, state.has_switch, latest().has_switch("GONE")) == (None, False, False)
+    assert (state.in_force, latest().has_switch("GONE")) == (None, False)
 
 
 def test_only_a_value_that_visitors_still_get_is_temporary_while_off():
