@@ -7,9 +7,7 @@ are read, and remembered until the next change.
 
 from __future__ import annotations
 
-import math
 import time
-from bisect import bisect_right
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import replace
 from datetime import date, datetime
@@ -34,7 +32,7 @@ from ..schema import all_names, declared, present_name
 from ..schema.encryption import token_of
 from ..storage.queries import stored_schedule, stored_settings
 from ..storage.rows import scheduled_from_row
-from .forecast import Span, timeline_of
+from .forecast import Timeline, timeline_of
 from .past_texts import PastTexts, query
 from .records import database
 from .states import pending_among
@@ -120,7 +118,7 @@ class _ValuesOverTime:
 
     def __init__(self, present: Loaded) -> None:
         self.with_texts = lru_cache(maxsize=256)(partial(with_texts, present))
-        self._later_spans: dict[str, tuple[Span, ...]] = {}
+        self._timelines: dict[str, Timeline] = {}
         earlier_rows = None
         while True:  # until no scheduled change was applied between the two queries
             identity, self._stored = query(partial(stored_settings, database()))
@@ -135,12 +133,11 @@ class _ValuesOverTime:
         return PastTexts()
 
     def text_at(self, name: str, at: float) -> str | None:
-        if name not in self._later_spans:
+        if name not in self._timelines:
             # With a clock at 0, an overdue change counts as applied on time, as it does for reads.
             timeline = timeline_of(setting_state_of(name, self._stored, self._pending), now=0.0)
-            self._later_spans[name] = timeline.changes
-        spans = self._later_spans[name]
-        span = spans[bisect_right(spans, at, key=lambda span: span.start or -math.inf) - 1]
+            self._timelines[name] = timeline
+        span = self._timelines[name].span_at(at)
         if span.start is not None or at >= time.time():
             return span.state.text
         for stored_name in all_names(name):
