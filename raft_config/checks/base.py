@@ -11,6 +11,7 @@ from typing import Any
 from django.core.checks import CheckMessage, Error, Warning  # noqa: A004 -- Django's name for it
 from django.db import connections
 from django.db.backends.base.base import BaseDatabaseWrapper
+from django.db.models import Model
 
 from ..conf import RaftConfig, get_config
 from ..exceptions import ConfigurationError
@@ -61,6 +62,12 @@ def error_or_warning(config: RaftConfig, number: int, problem: str, hint: str) -
 def connection_of(config: RaftConfig) -> BaseDatabaseWrapper:
     """The connection to the node's database, not opened yet."""
     return connections[config.database]
+
+
+def has_tables(alias: str, *models: type[Model]) -> bool:
+    """Whether `migrate` has created the tables of these models."""
+    tables = connections[alias].introspection.table_names()
+    return all(model._meta.db_table in tables for model in models)  # noqa: SLF001 - Django's API
 
 
 def database_options(config: RaftConfig) -> dict[str, Any]:

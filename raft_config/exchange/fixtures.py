@@ -20,6 +20,7 @@ from django.core.management import CommandError
 from django.db import connections, transaction
 from django.db.models import Model
 
+from ..checks.base import has_tables
 from ..checks.overrides import warn_if_fixture_is_ignored
 from ..compat import innermost_atomic_block
 from ..conf import get_config
@@ -142,7 +143,7 @@ def _check_row_of_fixture(load: _Load, row: Model, using: str) -> None:
     if is_replicated(model) and using != get_config().database:
         return
     if not load.is_accepted:
-        if is_replicated(model) and not _has_node_table(using):
+        if is_replicated(model) and not has_tables(using, Node):
             return  # a migration of the project runs before ours
         _refuse_on_member(model, using)
         load.is_accepted = True
@@ -150,10 +151,6 @@ def _check_row_of_fixture(load: _Load, row: Model, using: str) -> None:
     # Any other row refers to an entry of the log, and this site has another entry at that index.
     if not (isinstance(row, _VALUES) or is_replicated(model) or _is_stored_already(row, using)):
         raise _not_whole(f"it has {_label(model)} without raft_config.Node before it")
-
-
-def _has_node_table(using: str) -> bool:
-    return Node._meta.db_table in connections[using].introspection.table_names()  # noqa: SLF001 - Django's API
 
 
 def _is_stored_already(row: Any, using: str) -> bool:
