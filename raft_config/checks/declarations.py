@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import Final
 
 from django.core.checks import CheckMessage, Error, Info, Warning  # noqa: A004
@@ -54,9 +54,7 @@ def check_declared(config: RaftConfig) -> Iterator[CheckMessage]:
     W027: settings missing from FIELDSETS.
     W038: without a URL for files, each page that shows one has to embed it.
     """
-    if schema.problems():
-        return
-    declared = schema.declared()
+    declared = _valid_settings()
     secrets = []
     for name, setting in declared.items():
         if setting.secret and not setting.is_from_environment:
@@ -98,10 +96,8 @@ def check_notify(config: RaftConfig) -> Iterator[CheckMessage]:
     """W047: a target would miss its messages; as an error, this would stop a deployment."""
     for problem in wrong_targets():
         yield Warning(problem, hint="Correct it, or remove it.", id="raft_config.W047")
-    groups: tuple[str, ...] = ()
-    if not schema.problems():
-        group_ids = [setting.group_id for setting in schema.declared().values()]
-        groups = tuple(dict.fromkeys(group_ids))
+    group_ids = [setting.group_id for setting in _valid_settings().values()]
+    groups = tuple(dict.fromkeys(group_ids))
     for target in config.notify:
         if groups and target.groups:
             for group in sorted(set(target.groups) - set(groups)):
@@ -118,9 +114,7 @@ def check_notify(config: RaftConfig) -> Iterator[CheckMessage]:
 @checks.add
 def check_removals(_config: RaftConfig) -> Iterator[CheckMessage]:
     """W048: a setting that is still declared after the day in its remove_after."""
-    if schema.problems():
-        return
-    for name, setting in schema.declared().items():
+    for name, setting in _valid_settings().items():
         if setting.is_overdue:
             yield Warning(
                 f"{name} was to be removed after {setting.remove_after}.",
@@ -132,9 +126,7 @@ def check_removals(_config: RaftConfig) -> Iterator[CheckMessage]:
 @checks.add
 def check_passwords(_config: RaftConfig) -> Iterator[CheckMessage]:
     """W055: a setting with a PasswordInput is masked, but anybody with a backup can read it."""
-    if schema.problems():
-        return
-    for name, setting in schema.declared().items():
+    for name, setting in _valid_settings().items():
         if setting.is_secret and not setting.secret:
             yield Warning(
                 f"{name} has a PasswordInput, so it is masked, but it is not stored encrypted.",
@@ -160,9 +152,7 @@ def check_plain_attributes(_config: RaftConfig) -> Iterator[CheckMessage]:
 @checks.add
 def check_item_types(_config: RaftConfig) -> Iterator[CheckMessage]:
     """I057: a list whose default is empty, so that nothing says whether 17 is a number or text."""
-    if schema.problems():
-        return
-    for name, setting in schema.declared().items():
+    for name, setting in _valid_settings().items():
         if setting.lacks_item_type:
             yield Info(
                 f"{name} is a list, and neither its default nor its type says what its items are.",
@@ -222,6 +212,11 @@ def check_flags_in_code(_config: RaftConfig) -> Iterator[CheckMessage]:
     for path in files.unreadable:
         text = "This cannot be read, so it was not searched for flags."
         yield Info(text, obj=path, id="raft_config.I062")
+
+
+def _valid_settings() -> Mapping[str, schema.Setting]:
+    """The declared settings; none if any declaration is wrong, which E005 reports."""
+    return {} if schema.problems() else schema.declared()
 
 
 def _has_url_for_files() -> bool:
