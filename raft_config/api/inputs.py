@@ -165,7 +165,7 @@ class RequestScheduleSerializer(RequestNoteSerializer):
     expires_at = Instant(required=False, help_text="An instant: then the earlier value returns.")
 
 
-class UpdateSerializer(RequestScheduleSerializer):
+class ValuesSerializer(RequestNoteSerializer):
     values = s.DictField(
         child=s.JSONField(allow_null=True), required=False, help_text="The new values, by name."
     )
@@ -174,6 +174,9 @@ class UpdateSerializer(RequestScheduleSerializer):
         required=False,
         help_text="Values for some visitors, by name. They replace the existing conditions.",
     )
+
+
+class UpdateSerializer(RequestScheduleSerializer, ValuesSerializer):
     reset = s.ListField(child=Text(), required=False, help_text="The names to reset.")
     expected = s.DictField(
         child=Index(),
@@ -182,15 +185,7 @@ class UpdateSerializer(RequestScheduleSerializer):
     )
 
 
-class EditScheduleSerializer(RequestNoteSerializer):
-    values = s.DictField(
-        child=s.JSONField(allow_null=True), required=False, help_text="The new values, by name."
-    )
-    when = s.DictField(
-        child=CaseSerializer(**_CASES),
-        required=False,
-        help_text="Values for some visitors, by name. They replace the existing conditions.",
-    )
+class EditScheduleSerializer(ValuesSerializer):
     apply_at = Instant(required=False, allow_null=True, help_text="Another start; null is now.")
     expires_at = Instant(required=False, allow_null=True, help_text="Another end; null is none.")
 
