@@ -107,8 +107,6 @@ def problem_for(error: Exception) -> Problem | None:
     """Return the `Problem` for an error, or None for an unexpected, internal error."""
     if isinstance(error, Problem):
         return error
-    if isinstance(error, ValidationError | exceptions.InvalidImportError):
-        return invalid(messages_by_name(error))
     if isinstance(error, exceptions.RaftConfigError):
         return _cluster_problem(error)
     if isinstance(error, Http404):
