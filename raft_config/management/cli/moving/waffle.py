@@ -42,7 +42,7 @@ from .copied_values import (
     declare_first,
     not_declared,
 )
-from .old_app import CodeReview, review_code
+from .old_app import review_code
 from .waffle_defaults import (
     answer_without_row,
     answers_without_row,
@@ -85,7 +85,8 @@ def _copy(terminal: Terminal, options: Namespace) -> Exit:
     relations = [_parse_relation(text) for text in options.relation]
     undeclared = [name for name in rows_by_name if name not in declared()]
     must_declare = bool(undeclared) and not options.partial
-    review = _review_code()
+    own_models = [model.__name__ for model in _models() if model.__module__ != "waffle.models"]
+    review = review_code("waffle", own_models)
     without_row = _flags_without_row(review.flags, rows_by_name)
     if must_declare:
         lines = [_declaration_of_row(name, rows_by_name[name][0]) for name in undeclared]
@@ -115,11 +116,6 @@ def _copy(terminal: Terminal, options: Namespace) -> Exit:
         notes += _snippet([_declaration_of_use(use) for use in without_row.values()])
     values |= not_declared(undeclared)
     return copy_values(terminal, options, values, app="waffle", notes=notes, has_rules=True)
-
-
-def _review_code() -> CodeReview:
-    own_models = [model.__name__ for model in _models() if model.__module__ != "waffle.models"]
-    return review_code("waffle", own_models)
 
 
 def _flags_without_row(uses: Sequence[FlagUse], stored: Container[str]) -> dict[str, FlagUse]:
