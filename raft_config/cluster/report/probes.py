@@ -6,18 +6,9 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from ...exceptions import RaftConfigError
+from ...transport.calls import Probe
 from .driver_check import Queue
 from .facts import Facts
-
-
-@dataclass(frozen=True, slots=True)
-class ReverseProbe:
-    """Whether a peer reaches this node."""
-
-    address: str
-    """The URL that the peer uses for this node."""
-    problem: str | None
-    """Why it cannot reach this node; "" if it can, None if it did not say."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,6 +19,7 @@ class Probes:
     own_url: RaftConfigError | None = None
     """Why this node's own URL does not answer."""
     is_own_url_known: bool = False
-    reverse_probes: Mapping[str, ReverseProbe] = field(default_factory=dict)
+    reverse_probes: Mapping[str, Probe | None] = field(default_factory=dict)
+    """Whether each peer reaches this node; None if it did not say."""
     join: Facts | RaftConfigError | None = None
     """The facts of the member at JOIN or in PEERS, or the error from querying it or etcd."""
