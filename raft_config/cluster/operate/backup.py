@@ -32,11 +32,11 @@ from ...exceptions import (
 from ...node.node import Node
 from ...state_machine import State, is_internal
 from ...state_machine.snapshot import ArchiveSink, read_snapshot
-from ...storage.former_database import LeftBehind, last_change_left_behind, left_behind
+from ...storage.former_database import last_change_left_behind
 from ...storage.rebuild import snapshot_through_end
 from ...storage.snapshots import digest_of_pieces
 from ...storage.spool import PIECE_BYTES, Spool
-from ..report.facts import has_stored_changes
+from ..report.facts import are_settings_left_behind
 
 FORMAT = 1
 _KEY = "raft_config_backup"
@@ -60,7 +60,7 @@ class Backup:
 
 def refuse_empty_backup(node: Node, *, is_local: bool) -> None:
     """Raise if this node lacks the settings: its backup would restore the defaults."""
-    if _are_left_behind(node):
+    if are_settings_left_behind(node):
         raise InvalidBackupError(
             noop(
                 "No backup was made: this database has no settings, but the database `default` "
@@ -77,12 +77,7 @@ def refuse_empty_backup(node: Node, *, is_local: bool) -> None:
 def lacks_changes_left_behind(node: Node, backup: Backup) -> bool:
     """Whether the node's former database, which has the settings, changed after the backup."""
     alias = node.config.database
-    return _are_left_behind(node) and backup.made_at < last_change_left_behind(alias)
-
-
-def _are_left_behind(node: Node) -> bool:
-    alias = node.config.database
-    return not has_stored_changes(node) and left_behind(alias) is LeftBehind.SETTINGS
+    return are_settings_left_behind(node) and backup.made_at < last_change_left_behind(alias)
 
 
 def take_backup(node: Node, folder: Path | None = None) -> Backup:
