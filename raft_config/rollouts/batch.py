@@ -137,9 +137,7 @@ class Batch:
 
     def _add(self, tally: Tally) -> None:
         step = (tally.rollout, tally.step)
-        if step in self._tallies:
-            tally = tally + self._tallies[step]
-        self._tallies[step] = tally
+        self._tallies[step] = tally + self._tallies.get(step, Tally())
 
 
 batch: Final = Batch()
