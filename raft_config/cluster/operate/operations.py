@@ -6,12 +6,7 @@ import time
 from dataclasses import asdict, replace
 
 from ...conf import ETCD, url_problem
-from ...exceptions import (
-    InvalidCommandError,
-    NotLeaderError,
-    UnavailableError,
-    noop,
-)
+from ...exceptions import InvalidCommandError, NotLeaderError, UnavailableError, noop
 from ...node.node import Node, get_node
 from ...transport.calls import read_reply
 from ...writing.sending.leader_client import Attempts
