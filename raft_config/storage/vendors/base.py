@@ -47,6 +47,8 @@ class WriteFault(str, Enum):
 class Vendor:
     """One connection to a database. With a `cursor`, all statements share it."""
 
+    quote: ClassVar = '"'
+    """The character around the name of a table or a column."""
     read_only_query: ClassVar = "SELECT 0"
     size_of: ClassVar = 'OCTET_LENGTH("{}")'
     """The size in bytes of a column of text."""
@@ -69,21 +71,10 @@ class Vendor:
         self, statement: str, parameters: Parameters | None = None, *, has_rows: bool = False
     ) -> list[Row]:
         """Run standard SQL, in which names have double quotes."""
-        if self._cursor is not None:
-            return self._run(self._cursor, statement, parameters, has_rows=has_rows)
-        with self.connection.cursor() as cursor:
-            return self._run(cursor, statement, parameters, has_rows=has_rows)
-
-    def _run(
-        self,
-        cursor: CursorWrapper,
-        statement: str,
-        parameters: Parameters | None,
-        *,
-        has_rows: bool,
-    ) -> list[Row]:
-        cursor.execute(statement, parameters)
-        return list(cursor.fetchall()) if has_rows else []
+        block = self.connection.cursor() if self._cursor is None else nullcontext(self._cursor)
+        with block as cursor:
+            cursor.execute(statement.replace('"', self.quote), parameters)
+            return list(cursor.fetchall()) if has_rows else []
 
     def select(self, statement: str, parameters: Parameters | None = None) -> list[Row]:
         return self.execute(statement, parameters, has_rows=True)

@@ -21,7 +21,7 @@ from django.db import OperationalError
 
 from ...compat import driver_of, is_mariadb
 from ..database_entry import LOCK_TIMEOUT_SECONDS
-from .base import ABANDONED_SECONDS, CONNECT_SECONDS, Parameters, Row, Vendor, WriteFault
+from .base import ABANDONED_SECONDS, CONNECT_SECONDS, Vendor, WriteFault
 
 CAUSED_BY_COMMAND: Final = frozenset(
     {
@@ -67,6 +67,7 @@ _UNPREPARED: Final = """
 class MySQL(Vendor):
     """Errors are recognised by their numbers."""
 
+    quote: ClassVar = "`"
     faults: ClassVar = {
         **dict.fromkeys((1036, 1142, 1143, 1290, 1792, 1836), WriteFault.READ_ONLY),
         **dict.fromkeys((1021, 1114), WriteFault.FULL),
@@ -75,11 +76,6 @@ class MySQL(Vendor):
         **dict.fromkeys((1054, 1146), WriteFault.NO_TABLES),
         **dict.fromkeys((1034, 1712, 1877, 1932), WriteFault.DAMAGED),
     }
-
-    def execute(
-        self, statement: str, parameters: Parameters | None = None, *, has_rows: bool = False
-    ) -> list[Row]:
-        return super().execute(statement.replace('"', "`"), parameters, has_rows=has_rows)
 
     def on_conflict(self, key: str, replaced: Sequence[str]) -> str:
         """Avoid INSERT IGNORE: it takes a shared lock, and two writers that upgrade it deadlock."""

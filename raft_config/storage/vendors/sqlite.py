@@ -28,11 +28,10 @@ from django.db import (
     ProgrammingError,
 )
 from django.db import Error as DatabaseFailure
-from django.db.backends.utils import CursorWrapper
 from django.db.transaction import TransactionManagementError, atomic
 
 from ...compat import locking_at_begin
-from .base import Parameters, Row, Vendor, WriteFault
+from .base import Vendor, WriteFault
 
 LEVELS: Final = ("OFF", "NORMAL", "FULL", "EXTRA")
 """The levels of `PRAGMA synchronous`, indexed by their numbers."""
@@ -62,6 +61,8 @@ _CAUSED_BY_COMMAND: Final = (
 class SQLite(Vendor):
     """Its errors are recognised by their messages, which are never translated."""
 
+    quote: ClassVar = "`"
+    """Quote with backticks: SQLite silently reads a missing "column" as a string literal."""
     read_only_query: ClassVar = "PRAGMA query_only"
     size_of: ClassVar = 'LENGTH(CAST("{}" AS BLOB))'
     is_file = True
@@ -78,17 +79,6 @@ class SQLite(Vendor):
         "malformed database": WriteFault.DAMAGED,
         "file is not a database": WriteFault.DAMAGED,
     }
-
-    def _run(
-        self,
-        cursor: CursorWrapper,
-        statement: str,
-        parameters: Parameters | None,
-        *,
-        has_rows: bool,
-    ) -> list[Row]:
-        """Quote with backticks: SQLite silently reads a missing "column" as a string literal."""
-        return super()._run(cursor, statement.replace('"', "`"), parameters, has_rows=has_rows)
 
     @contextmanager
     def transaction(self, *, durable: bool, flush: bool) -> Iterator[None]:
