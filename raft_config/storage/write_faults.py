@@ -18,12 +18,7 @@ from pathlib import Path
 from typing import Final
 
 from django.apps import apps
-from django.db import (
-    DEFAULT_DB_ALIAS,
-    InterfaceError,
-    OperationalError,
-    transaction,
-)
+from django.db import DEFAULT_DB_ALIAS, InterfaceError, OperationalError, transaction
 from django.db import Error as DatabaseFailure
 
 from ..models import MAX_COMMENT_CHARACTERS, Event, Node
@@ -83,8 +78,8 @@ def advising_migrate(alias: str) -> Iterator[None]:
         raise
 
 
-def find_fault(alias: str, *, trial: bool = True) -> tuple[WriteFault, str] | None:
-    """Return the fault and the database's message, or None. Takes a second at most.
+def find_fault(alias: str, *, trial: bool = True) -> WriteFault | None:
+    """Return the fault, or None. Takes a second at most.
 
     Without `trial`, nothing is written and no write lock is taken.
     """
@@ -93,9 +88,9 @@ def find_fault(alias: str, *, trial: bool = True) -> tuple[WriteFault, str] | No
         if vendor.is_file and not is_in_memory(vendor.connection):
             free = shutil.disk_usage(database_file(alias)).free
             if free < ROOM_BYTES:
-                return WriteFault.FULL, f"its disk has {free} bytes left"
-        if tables := vendor.unprepared_tables():
-            return WriteFault.NO_TABLES, f"{tables[0]} is not InnoDB with an exact collation"
+                return WriteFault.FULL
+        if vendor.unprepared_tables():
+            return WriteFault.NO_TABLES
         if not trial:
             return _inspect(alias)
         with vendor.waiting_at_most(LOCK_SECONDS), node_transaction(alias):
@@ -109,14 +104,14 @@ def find_fault(alias: str, *, trial: bool = True) -> tuple[WriteFault, str] | No
                 for number, text in enumerate(texts, 1)
             )
             transaction.set_rollback(True, using=alias)
-    except OSError as error:
-        return WriteFault.AWAY, str(error)
+    except OSError:
+        return WriteFault.AWAY
     except DatabaseFailure as error:
-        return classify_fault(error), str(error).partition("\n")[0]
+        return classify_fault(error)
     return None
 
 
-def _inspect(alias: str) -> tuple[WriteFault, str] | None:
+def _inspect(alias: str) -> WriteFault | None:
     vendor = vendor_of(alias)
     with nullcontext() if vendor.is_file else vendor.waiting_at_most(LOCK_SECONDS):
         _read_each_table(alias)
@@ -126,7 +121,7 @@ def _inspect(alias: str) -> tuple[WriteFault, str] | None:
         and not os.access(database_file(alias), os.W_OK)
     )
     if is_protected or vendor.is_read_only():
-        return WriteFault.READ_ONLY, "it is read-only"
+        return WriteFault.READ_ONLY
     return None
 
 

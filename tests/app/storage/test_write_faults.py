@@ -57,9 +57,7 @@ def test_fault_is_recognised_within_seconds_and_its_end_as_well(damaged, fault):
         begun = time.monotonic()
         found = find_fault("default")
         assert time.monotonic() - begun < LOCK_TIMEOUT_SECONDS
-        assert found is not None
-        assert found[0] is fault
-        assert found[1]
+        assert found is fault
     assert find_fault("default") is None
 
 
@@ -69,7 +67,7 @@ def test_inspection_finds_what_takes_no_write_to_find(damaged, fault):
     with damaged():
         found = find_fault("default", trial=False)
     is_visible = fault in (WriteFault.READ_ONLY, WriteFault.NO_TABLES)
-    assert (found and found[0]) == (fault if is_visible else None)
+    assert found is (fault if is_visible else None)
     assert find_fault("default", trial=False) is None
 
 
@@ -125,11 +123,11 @@ def test_write_to_a_read_only_database_fails_with_a_known_fault():
 def test_disk_that_is_nearly_full_or_gone_is_known_before_the_trial(monkeypatch):
     monkeypatch.setattr(connection, "vendor", "sqlite")
     monkeypatch.setattr(shutil, "disk_usage", lambda _: SimpleNamespace(free=4096))
-    assert find_fault("default") == (WriteFault.FULL, "its disk has 4096 bytes left")
+    assert find_fault("default") is WriteFault.FULL
     monkeypatch.undo()
     monkeypatch.setattr(connection, "vendor", "sqlite")
     monkeypatch.setitem(connection.settings_dict, "NAME", "/nowhere/db.sqlite3")
-    assert find_fault("default")[0] is WriteFault.AWAY
+    assert find_fault("default") is WriteFault.AWAY
 
 
 @pytest.mark.usefixtures("_node")
