@@ -26,7 +26,7 @@ class NodeContents:
     entries: tuple[Entry, ...]
     """Every row of the log table, including any that should not be there."""
     snapshot: SnapshotMeta | None
-    snapshot_data: bytes
+    stored: StoredSnapshot
     data: bytes
     """A snapshot of the settings as they are now, without the history that `checksums` covers."""
     values_hash: int
@@ -36,11 +36,6 @@ class NodeContents:
     checksums: archive.Checksums
     """If the snapshot is abridged: checksums of the current history, up to the snapshot's index."""
     history_entries: int
-
-    @property
-    def stored(self) -> StoredSnapshot:
-        is_abridged = self.snapshot is not None and self.snapshot.is_abridged
-        return StoredSnapshot(self.snapshot_data, is_abridged)
 
 
 def examine(alias: str) -> NodeContents | None:
@@ -61,7 +56,7 @@ def examine(alias: str) -> NodeContents | None:
             base=(row["base_index"], row["base_term"]),
             entries=log.all_entries(),
             snapshot=snapshot,
-            snapshot_data=StoredSnapshot.of_log(log).data,
+            stored=StoredSnapshot.of_log(log),
             data=dump_snapshot(head, archive.history(alias, abridged_through), only_settings=True),
             values_hash=row["values_hash"],
             expected_hash=hash_of(head.values) % HASHES,

@@ -92,11 +92,8 @@ class StoredSnapshot(NamedTuple):
     @property
     def checksums(self) -> Checksums:
         """The history checksums of an abridged snapshot. Raises ValueError if it is damaged."""
-        return {int(index): checksum for index, checksum in json.loads(self._first_line).items()}
-
-    @property
-    def _first_line(self) -> bytes:
-        return self.data.partition(b"\n")[0]
+        first_line = self.data.partition(b"\n")[0]
+        return {int(index): checksum for index, checksum in json.loads(first_line).items()}
 
     def meta(self, index: int, term: int, configuration: Configuration) -> SnapshotMeta:
         return SnapshotMeta(index, term, configuration, len(self.data), self.digest)

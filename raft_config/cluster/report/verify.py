@@ -164,7 +164,7 @@ def _wrong_snapshot(examined: NodeContents) -> Iterator[str]:
     if meta.last_included_index != state.snapshot_index:
         facts = {"found": meta.last_included_index, "wanted": state.snapshot_index}
         yield _("it is at index %(found)d instead of %(wanted)d") % facts
-    if (len(examined.snapshot_data), examined.stored.digest) != (meta.size_bytes, meta.digest):
+    if (len(examined.stored.data), examined.stored.digest) != (meta.size_bytes, meta.digest):
         yield _("its content does not match its checksum")
 
 

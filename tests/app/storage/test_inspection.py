@@ -23,13 +23,13 @@ def test_log_without_a_snapshot_is_read_with_its_gaps():
     storage_of(state, entries)
     found = examine("default")
     assert (found.state, found.entries, found.base) == (state, tuple(entries), (0, 0))
-    assert (found.snapshot, found.snapshot_data) == (None, b"")
+    assert (found.snapshot, found.stored.data) == (None, b"")
 
 
 def test_snapshot_members_and_hash_are_read_with_it():
     begin_from_backup("default", founder(), [EMPTY_SNAPSHOT])
     found = examine("default")
     assert found.snapshot.last_included_index == 9
-    assert found.snapshot_data == found.data == EMPTY_SNAPSHOT
+    assert found.stored.data == found.data == EMPTY_SNAPSHOT
     assert found.members.members == founder().configuration.members
     assert found.values_hash == found.expected_hash == 0
