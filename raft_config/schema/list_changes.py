@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections import Counter
-from collections.abc import Hashable, Iterable, Sequence
+from collections.abc import Hashable, Sequence
 from functools import cached_property
 from itertools import compress, count
 from operator import ne
@@ -125,16 +125,11 @@ class ListChange:
 
     @cached_property
     def _inserted_again(self) -> set[Hashable]:
-        return _among(self._inserted, self._old_keys)
+        return set(self._inserted).intersection(self._old_keys)
 
     @cached_property
     def _still_listed(self) -> set[Hashable]:
-        return _among(self._deleted, self._new_keys)
-
-
-def _among(keys: Iterable[Hashable], others: Sequence[Hashable]) -> set[Hashable]:
-    wanted = set(keys)
-    return wanted.intersection(others) if wanted else wanted
+        return set(self._deleted).intersection(self._new_keys)
 
 
 def common_ends(first: Sequence[Hashable], second: Sequence[Hashable]) -> tuple[int, int]:
