@@ -265,8 +265,6 @@ def load_file(raw: Any) -> StoredFile:
 class FileWidget(forms.FileInput):
     """A file input that also submits the current file, in a hidden field."""
 
-    needs_multipart_form = True
-
     def format_value(self, value: Any) -> Any:
         """Format a stored file as JSON; leave a submitted string unchanged."""
         if isinstance(value, StoredFile):

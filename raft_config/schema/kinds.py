@@ -40,7 +40,7 @@ from .strict_json import (
     require_text,
     validation_error,
 )
-from .text import as_site_datetime, in_utc
+from .text import MICROSECOND, as_site_datetime, in_utc
 
 MAX_EXPONENT: Final = 1000
 """Limits a Decimal's exponent and length, because printing one could otherwise take a gigabyte."""
@@ -143,17 +143,10 @@ def _load_time(text: str) -> dt.time:
     return value
 
 
-_MICROSECOND: Final = dt.timedelta(microseconds=1)
-
-
 def _bool_field(*, nullable: bool, **options: Any) -> forms.Field:
     if nullable:
         return forms.NullBooleanField(**options)
     return forms.BooleanField(**{**options, "required": False})
-
-
-def _text_field(*, nullable: bool, **options: Any) -> forms.Field:
-    return forms.CharField(strip=False, empty_value=None if nullable else "", **options)
 
 
 def _colour_field(*, nullable: bool, **options: Any) -> forms.Field:
@@ -184,6 +177,7 @@ def _none_if_empty(field: type[forms.CharField], **fixed: Any) -> Callable[..., 
     return build
 
 
+_text_field: Final = _none_if_empty(forms.CharField, strip=False)
 _TEXT: Final = {"text": require_text}
 _FILE: Final = Kind(
     stored="file",
@@ -279,8 +273,8 @@ BUILTIN: Final[Mapping[str, Kind]] = {
     ),
     "timedelta": Kind(
         stored="timedelta",
-        reads={"timedelta": lambda raw: require_integer(raw) * _MICROSECOND},
-        dump=lambda value: value // _MICROSECOND,
+        reads={"timedelta": lambda raw: require_integer(raw) * MICROSECOND},
+        dump=lambda value: value // MICROSECOND,
         accepts=(dt.timedelta, int, float),
         field=_plain(forms.DurationField),
     ),

@@ -82,7 +82,7 @@ MAX_REPEATED_CHARACTERS: Final = 200
 _EMPTY: Final = noop("empty")
 _MONTHS: Final = 12
 _WEEK: Final = dt.timedelta(weeks=1)
-_MICROSECOND: Final = dt.timedelta(microseconds=1)
+MICROSECOND: Final = dt.timedelta(microseconds=1)
 
 
 def parse_boolean(text: str) -> bool:
@@ -380,8 +380,8 @@ def read_duration(text: str) -> dt.timedelta:
     if not parts or (is_negative and len(parts) > 1):
         return parse_duration(text)
     try:
-        microseconds = sum(amount * (unit // _MICROSECOND) for amount, unit in parts)
-        return round(-microseconds if is_negative else microseconds) * _MICROSECOND
+        microseconds = sum(amount * (unit // MICROSECOND) for amount, unit in parts)
+        return round(-microseconds if is_negative else microseconds) * MICROSECOND
     except ArithmeticError as error:
         raise ValueError(text) from error
 
