@@ -363,7 +363,7 @@ class Codec(DeclaredType[T]):
         Raises SchemaError if no key decrypts it.
         """
         is_encrypted = schema.encryption.token_of(text) is not None
-        return schema.needs_reencryption(text) or is_encrypted != self.secret
+        return schema.encryption.needs_reencryption(text) or is_encrypted != self.secret
 
     def load(self, stored: object, raw: Any) -> T:
         """Decode the JSON of one value that was stored as this type. Raises SchemaError."""

@@ -172,9 +172,6 @@ class Registry:
         )
         self.classes = (*kept, owner)
 
-    def remove(self, owner: type[Settings]) -> None:
-        self.classes = tuple(registered for registered in self.classes if registered is not owner)
-
 
 registry = Registry()
 

@@ -9,7 +9,8 @@ import pytest
 
 from raft_config import config, history
 from raft_config.models import StoredValue
-from raft_config.schema import Setting, needs_reencryption
+from raft_config.schema import Setting
+from raft_config.schema.encryption import needs_reencryption
 
 from .conftest import SETTINGS, run
 

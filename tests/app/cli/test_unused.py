@@ -129,6 +129,8 @@ def test_flag_is_used_in_each_spelling_that_the_app_accepts(update_raft_config, 
 def test_project_is_found_and_the_answer_says_what_was_not_seen(
     update_raft_config, tmp_path, monkeypatch
 ):
+    classes = registry.classes
+
     class Shop(Settings):
         OPEN = Setting(default=True)
         OLD = Setting(1)
@@ -142,7 +144,7 @@ def test_project_is_found_and_the_answer_says_what_was_not_seen(
         write(tmp_path, "shop/broken.py", "Shop.OLD(")
         unused, searched, endings, advice, broken = run("unused").lines
     finally:
-        registry.remove(Shop)
+        registry.classes = classes
     assert unused == "SHOP_OLD: no code or template names it"
     assert searched.startswith(f"Searched {tmp_path}, without tests")
     assert "names that are computed" in searched

@@ -18,8 +18,8 @@ from django.utils.translation import gettext_lazy
 from raft_config import Conditional, config
 from raft_config.conf import get_config
 from raft_config.models import Node, StoredValue
-from raft_config.schema import RESERVED_NAMES, Setting
-from raft_config.schema.declarations import LATER_METHODS
+from raft_config.schema import Setting
+from raft_config.schema.declarations import LATER_METHODS, RESERVED_NAMES
 from raft_config.storage.local.version_file import version_file_of
 
 from ...support.single_node import stop_periodic_check, store

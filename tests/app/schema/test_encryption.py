@@ -21,9 +21,9 @@ from raft_config.schema import (
     Setting,
     declared,
     encryption,
-    needs_reencryption,
     problems,
 )
+from raft_config.schema.encryption import needs_reencryption
 from raft_config.schema.strict_json import validation_error
 
 FIRST = "the first key of the tests, 32 characters"

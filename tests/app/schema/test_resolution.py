@@ -11,7 +11,6 @@ from raft_config.schema import (
     Conditional,
     Setting,
     Settings,
-    clean_together,
     environment_values,
     listeners,
     problems,
@@ -19,6 +18,7 @@ from raft_config.schema import (
     resolve,
     stored_name_of,
 )
+from raft_config.schema.cross_checks import clean_together
 from raft_config.schema.declarative import registry
 
 
