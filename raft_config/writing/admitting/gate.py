@@ -276,6 +276,6 @@ def _scheduled_texts(schedule_id: int, request_id: str) -> Mapping[str, str | No
 
 def _not_a_change() -> InvalidCommandError:
     return InvalidCommandError(
-        "This command could bypass an approval. Use propose(), cancel_schedule() or the "
+        "This command could bypass an approval. Use config.update(), cancel_schedule() or the "
         "functions of raft_config.approvals."
     )
