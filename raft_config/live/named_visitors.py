@@ -36,7 +36,7 @@ def named_visitor(request: HttpRequest | None, known: Mapping[str, Any]) -> Visi
     if isinstance(around, NestedVisitor):
         is_same_user = around.user is not None and visitor.user is around.user
         if is_same_user:
-            visitor.take_place_of(around)
+            around.hand_over_to(visitor)
     return visitor
 
 
