@@ -17,7 +17,7 @@ from ...support.project import Project
 WRITERS = """
 import multiprocessing
 from raft_config import config, history
-from raft_config.writing import proposals
+from raft_config.writing.answering import from_python
 forks = multiprocessing.get_context("fork")
 barrier = forks.Barrier(3)
 def write(first):

@@ -35,7 +35,7 @@ SLACK_SECONDS = float(os.environ.get("RAFT_CONFIG_TEST_SLACK", "30"))
 AFTER = """
 from datetime import datetime, timedelta, timezone
 from raft_config import config
-import raft_config.writing.proposals  # first, or a busy machine lets the time pass meanwhile
+import raft_config.writing.answering.from_python  # first, or a busy machine lets the time pass
 after = lambda seconds: datetime.now(timezone.utc) + timedelta(seconds=seconds)
 """
 
