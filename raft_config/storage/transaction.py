@@ -8,11 +8,12 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Sequence
+from dataclasses import replace
 
 from ..conf import get_config
 from ..core.configuration import Configuration
 from ..core.effects import Append, Compact, Effect, Restore, StoreChunk, must_be_durable
-from ..core.events import Applied
+from ..core.events import Applied, Event, Propose
 from ..core.log import SnapshotMeta
 from ..core.state import NodeState
 from ..exceptions import InvariantViolatedError, StateMachineError
@@ -21,6 +22,7 @@ from .durability import DurabilityNeededError, relax_this_commit
 from .machines import digests
 from .node_row import Columns, NodeRow, encode_changes
 from .outgoing import SendingLog
+from .plain_writes import without_needless_expectations
 from .queries import Table, vendor_of
 from .snapshots import StoredSnapshot, digest_of_pieces
 from .state_machine import APPLIED_AT_ONCE_BYTES, HASHES, DatabaseMachine, hash_of
@@ -75,6 +77,24 @@ class Transaction:
         self._values_hash = row["values_hash"]
         self._columns: Columns = {}
         """Changed columns that are not part of the state."""
+
+    def admit(self, event: Event) -> Event:
+        """The event to step next. While the row is locked, no entry can get ahead of a proposal."""
+        if not isinstance(event, Propose):
+            return event
+        commands = without_needless_expectations(
+            event.commands, self.machine.values, self._unapplied_commands
+        )
+        return replace(event, commands=commands)
+
+    def _unapplied_commands(self) -> list[bytes] | None:
+        """The commands after last_applied; None if they are too large to load at once."""
+        count = self.state.last_log_index - self.state.last_applied
+        if count == 0:
+            return []
+        first = self.state.last_applied + 1
+        entries = self.log.entries(first, max_entries=count, max_bytes=APPLIED_AT_ONCE_BYTES)
+        return [entry.command for entry in entries] if len(entries) == count else None
 
     def write(self, effect: Effect) -> None:
         if isinstance(effect, (Append, Restore, Compact)):

@@ -209,7 +209,9 @@ def _request_for(command: Command | CancelSchedule, texts: Mapping[str, str | No
     if isinstance(requested, Command):
         deadline = min(deadline, requested.expires_at or deadline)
         own_records = {name: text for name, text in requested.values.items() if name not in texts}
-        requested = replace(requested, values=own_records, reset=(), expected={})
+        requested = replace(
+            requested, values=own_records, reset=(), expected={}, expects_plain=False
+        )
     elif kept := _kept_by(requested):
         requested = replace(requested, keeps=True)
         texts = kept

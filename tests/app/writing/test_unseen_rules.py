@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from raft_config import Conditional, config, history
+from raft_config import Conditional, Setting, config, history
 from raft_config.conf import get_config
 from raft_config.exceptions import ConflictError, UnavailableError
 from raft_config.node.raft import raft_node
@@ -20,6 +20,7 @@ from .sales import at
 from .test_on_a_follower import ada, cluster  # noqa: F401 - fixtures
 
 ADA = {"user is ada": 1}
+WITH_RULE = Conditional(7, ADA)
 
 
 def last(name):
@@ -107,50 +108,73 @@ def test_containers_that_take_turns_keep_each_other_s_rules(elsewhere):
     assert last("FEE") == (9, ADA)
 
 
-@pytest.mark.parametrize("earlier", [[], [7], [7] * 5])
-def test_rule_that_is_stored_at_the_last_moment_is_kept(elsewhere, monkeypatch, earlier):
-    values = [*earlier, Conditional(6, ADA)]
+@pytest.mark.parametrize("lost_races", [0, 1, 5])
+def test_rule_that_is_stored_at_the_last_moment_is_kept(elsewhere, monkeypatch, lost_races):
+    values = [*[Conditional(7, {"staff": 2})] * lost_races, Conditional(6, ADA)]
     overtake(monkeypatch, *(lambda value=value: elsewhere(value) for value in values))
     config.FEE = 9
     assert last("FEE") == (9, ADA)
 
 
-def test_retry_after_a_lost_race_changes_nothing_again(elsewhere, monkeypatch):
+def test_plain_values_do_not_conflict(elsewhere, monkeypatch):
+    sent = overtake(monkeypatch, *[lambda: elsewhere(7)] * 3)
+    config.set("FEE", 9, timeout_seconds=0)
+    assert (len(sent), config.FEE) == (1, 9)
+
+
+def test_index_that_the_caller_expects_still_conflicts_with_a_plain_value(elsewhere, monkeypatch):
+    index = config.set("FEE", 8)
     overtake(monkeypatch, lambda: elsewhere(7))
+    with pytest.raises(ConflictError):
+        config.set("FEE", 9, expected_index=index)
+    assert last("FEE") == (7, {})
+
+
+@pytest.mark.parametrize("time", ["apply_at", "expires_at"])
+def test_change_with_a_time_is_planned_again_after_a_plain_value(elsewhere, monkeypatch, time):
+    sent = overtake(monkeypatch, lambda: elsewhere(7))
+    config.set("FEE", 9, **{time: at(5)})
+    assert len(sent) == 2
+
+
+def test_rule_under_the_new_name_is_kept_by_a_write_that_saw_the_former_name(deploy, monkeypatch):
+    config.FEE = 6
+    deploy(FEE=None, CHARGE=Setting(5, renamed_from="FEE"))
+    rule = Command("rule", encoded({"CHARGE": Conditional(6, ADA)}), reset=("FEE",))
+    send = delivery.send
+    overtake(monkeypatch, lambda: send(rule))
+    config.CHARGE = 9
+    assert last("CHARGE") == (9, ADA)
+
+
+def test_retry_after_a_lost_race_changes_nothing_again(elsewhere, monkeypatch):
+    overtake(monkeypatch, lambda: elsewhere(WITH_RULE))
     index = config.set("FEE", 9, request_id="once")
     config.FEE = 10
     assert config.set("FEE", 9, request_id="once") == index
     assert config.FEE == 10
 
 
-def test_write_after_a_contest_still_keeps_a_new_rule(elsewhere, monkeypatch):
-    overtake(monkeypatch, *[lambda: elsewhere(7)] * 3)
-    config.FEE = 8
-    overtake(monkeypatch, lambda: elsewhere(Conditional(7, ADA)))
-    config.FEE = 9
-    assert last("FEE") == (9, ADA)
-
-
 def test_write_that_keeps_losing_gives_up_at_its_timeout_and_can_be_repeated(
     elsewhere, monkeypatch
 ):
-    overtake(monkeypatch, *[lambda: elsewhere(7)] * 2)
+    overtake(monkeypatch, *[lambda: elsewhere(WITH_RULE)] * 2)
     with pytest.raises(UnavailableError, match="others kept changing FEE"):
         config.set("FEE", 9, request_id="once", timeout_seconds=0)
-    assert last("FEE") == (7, {})
+    assert last("FEE") == (7, ADA)
     config.set("FEE", 9, request_id="once")
-    assert last("FEE") == (9, {})
+    assert last("FEE") == (9, ADA)
 
 
 def test_process_that_was_only_behind_needs_no_time_to_try_again(elsewhere, monkeypatch):
-    overtake(monkeypatch, lambda: elsewhere(7))
+    overtake(monkeypatch, lambda: elsewhere(WITH_RULE))
     config.set("FEE", 9, timeout_seconds=0)
     assert config.FEE == 9
 
 
 def test_longest_request_id_survives_lost_races(elsewhere, monkeypatch):
     request_id = "x" * 254
-    overtake(monkeypatch, *[lambda: elsewhere(7)] * 3)
+    overtake(monkeypatch, *[lambda: elsewhere(WITH_RULE)] * 3)
     index = config.set("FEE", 9, request_id=request_id)
     config.FEE = 10
     assert config.set("FEE", 9, request_id=request_id) == index

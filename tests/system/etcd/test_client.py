@@ -179,10 +179,10 @@ def test_change_that_reaches_the_quota_may_be_stored(client, is_stored):
     with serving(in_turn(full, plain(200, json.dumps(looked).encode()))) as server:
         log = EtcdLog(client(server.url), "/p")
         if is_stored:
-            assert log.append([b"change"], "g") == 1
+            assert log.append([b"change"], "g", after=0) == 1
         else:
             with pytest.raises(UnavailableError, match="has reached its quota"):
-                log.append([b"change"], "g")
+                log.append([b"change"], "g", after=0)
 
 
 def test_state_of_an_etcd_that_tells_it_only_to_root_is_left_out(client):

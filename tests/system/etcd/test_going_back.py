@@ -116,7 +116,7 @@ def test_node_that_is_ahead_stops_the_others_also_after_its_lease(node):
     assert node.etcd.nodes_ahead() == (NodeAhead("a", 3, is_running=True),)
     node.etcd._txn([], [node.etcd._delete("ahead/a/running")])
     other = OtherNode(node)
-    assert other.log.append([change(7)], other.generation) is None
+    assert other.log.append([change(7)], other.generation, after=2) is None
     assert (node.etcd.read(1).tail, node.etcd.nodes_ahead()) == (2, (NodeAhead("a", 3),))
 
 
@@ -189,8 +189,7 @@ def test_new_node_creates_no_log_while_another_has_the_settings_or_repairs(etcd_
 def test_log_that_a_new_node_has_created_takes_no_visitors_away(node, command, words, is_stopped):
     wipe(node.etcd)
     node.etcd.create(LogIdentity("new", 1), EMPTY_SNAPSHOT)
-    node.etcd.read(1)
-    assert node.etcd.append([command], "new") == 2
+    assert node.etcd.append([command], "new", after=1) == 2
     with pytest.raises(PeerRejectedError, match=words):
         node.pull()
     assert index_to_reach(node) <= node.state.last_applied

@@ -266,7 +266,7 @@ def test_after_the_log_in_etcd_has_ended_nothing_is_written_there(use):
     tail = stale.read(1).tail
     move("--to", "raft", "--yes")
     with pytest.raises(UnavailableError, match="moved from etcd to another engine"):
-        stale.append([b"late"], generation)
+        stale.append([b"late"], generation, after=tail)
     assert stale.read(1).tail == tail
 
 

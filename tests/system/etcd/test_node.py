@@ -39,9 +39,11 @@ class OtherNode:
         self.generation = node.state.configuration.generation
 
     def write(self, *commands):
-        while (index := self.log.append(commands, self.generation)) is None:
+        while True:
+            index = self.log.append(commands, self.generation, after=self.log.last_seen)
+            if index is not None:
+                return index
             assert not self.log.nodes_ahead()
-        return index
 
 
 @pytest.fixture
@@ -92,6 +94,23 @@ def test_what_another_node_wrote_comes_with_the_next_look(etcd_node, other):
     index = other.write(put("LIMIT", text(5)))
     etcd_node.pull()
     assert (config.LIMIT, config.meta.index) == (5, index)
+
+
+def test_plain_value_needs_no_second_entry_after_one_that_was_not_pulled_yet(etcd_node, other):
+    config.set("LIMIT", 20)
+    index = other.write(put("LIMIT", text(5)))
+    assert config.set("LIMIT", 30) == index + 1
+
+
+@pytest.mark.parametrize("earlier_entries", [0, 1, etcd_log.MAX_READ])
+def test_plain_value_keeps_a_rule_that_was_not_pulled_yet(etcd_node, other, earlier_entries):
+    config.set("LIMIT", 20)
+    for number in range(earlier_entries):
+        other.write(put("LIMIT", text(number)))
+    other.write(put("LIMIT", '{"if":[["staff",1]],"type":"int","value":5}'))
+    config.set("LIMIT", 30)
+    state = history.timeline("LIMIT").spans[-1].state
+    assert (state.value, dict(state.cases)) == (30, {"staff": 1})
 
 
 def test_changes_of_two_nodes_at_once_all_find_a_place_of_their_own(etcd_node, other):
