@@ -8,8 +8,7 @@ value. The built-in attributes never raise: a user who is given only by name is 
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping
-from functools import cache
-from typing import Any
+from typing import Any, Final
 
 from django.http import HttpRequest
 
@@ -20,6 +19,8 @@ from ..schema.conditions.conditional import ALL, SHARE, WAFFLE_COOKIE, Condition
 from ..schema.sameness import is_same
 from .attributes import NoValueError, case_skipping_missing
 from .visitors import NestedVisitor, Visitor, current_visitor, dummy_request, examples_from
+
+_names_by_context: Final[dict[object, frozenset[str]]] = {}
 
 
 def named_visitor(request: HttpRequest | None, known: Mapping[str, Any]) -> Visitor:
@@ -117,8 +118,14 @@ def _may_hold(
         return False
 
 
-@cache
 def _names_from(context: object) -> frozenset[str] | None:
-    """The names of CONTEXT's attributes; None if only a real request could tell."""
-    examples = examples_from(context, "CONTEXT", dummy_request())
-    return None if examples is None else frozenset(examples)
+    """The names of CONTEXT's attributes; None if it fails for an example request.
+
+    A failure is not remembered, because its cause may be a short outage.
+    """
+    if context not in _names_by_context:
+        examples = examples_from(context, "CONTEXT", dummy_request())
+        if examples is None:
+            return None
+        _names_by_context[context] = frozenset(examples)
+    return _names_by_context[context]

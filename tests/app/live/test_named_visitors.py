@@ -186,6 +186,21 @@ def test_guest_has_no_attributes_of_user_context_as_on_a_page(update_raft_config
         assert config.context(user=guest).PRICE == 10
 
 
+def test_guest_can_be_read_for_again_after_an_outage_of_context(update_raft_config):
+    outages = [ConnectionError()]
+
+    def fails_once(request):
+        if outages:
+            raise outages.pop()
+        return context(request)
+
+    update_raft_config(CONTEXT=fails_once, USER_CONTEXT=lambda user: {"tier": user.last_name})
+    with price({"tier is gold": 7}):
+        with pytest.raises(UnavailableError):
+            _ = config.context(user=None).PRICE
+        assert config.context(user=None).PRICE == 10
+
+
 def test_attribute_that_no_function_has_is_not_needed(update_raft_config):
     update_raft_config(CONTEXT=None)
     with price({"plan is pro": 7}):
