@@ -2,6 +2,7 @@
 
 A plain value expects the index at which its writer saw no rules, or it could replace a new rule
 (`writing.building.plain_values`). Of fifty such commands in flight, only the first would succeed.
+So a process that has lost such a race marks its later commands with `expects_plain`.
 
 The state machine cannot expect "no rules" instead of an index, because nodes of release 2.0 apply
 the same log. So the node that appends a command decides, since it knows every earlier entry. The
@@ -24,6 +25,7 @@ from ..state_machine import (
     decode_command,
     encode_command,
 )
+from ..state_machine.commands import EXPECTS_PLAIN
 from ..state_machine.values import has_more_than_value
 
 
@@ -37,15 +39,15 @@ def without_needless_expectations(
     `unapplied` returns every command between the stored values and the new entries, or None if
     that is not known. The caller must ensure that no other entry gets in between.
     """
-    names: set[str] = set()
-    decoded = [_decoded(data) for data in commands]
-    for command in decoded:
-        if _expects_plain(command):
-            names.update(command.expected)
-    earlier = unapplied() if names else None
+    # The usual write has no rival, and must not pay for decoding and a query.
+    if not any(EXPECTS_PLAIN in data for data in commands):
+        return tuple(commands)
+    earlier = unapplied()
     if earlier is None:
         return tuple(commands)
 
+    decoded = [_decoded(data) for data in commands]
+    names = {name for command in filter(_expects_plain, decoded) for name in command.expected}
     # Read the values last. If more entries are applied meanwhile, they are only considered twice.
     stored = stored_values(names)
     plain = names - {name for name, value in stored.items() if has_more_than_value(value.text)}
@@ -56,6 +58,7 @@ def without_needless_expectations(
     for position, command in enumerate(decoded):
         if _expects_plain(command) and plain.issuperset(command.expected):
             relaxed = replace(command, expected={}, expects_plain=False)
+            # It is packed only if the original was.
             to_append[position] = encode_command(relaxed, max_bytes=len(commands[position]))
         plain = _plain_after(command, plain)
     return tuple(to_append)

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Sequence
-from dataclasses import replace
 
 from ..conf import get_config
 from ..core.configuration import Configuration
@@ -85,7 +84,7 @@ class Transaction:
         commands = without_needless_expectations(
             event.commands, self.machine.values, self._unapplied_commands
         )
-        return replace(event, commands=commands)
+        return Propose(commands, event.version)
 
     def _unapplied_commands(self) -> list[bytes] | None:
         """The commands after last_applied; None if they are too large to load at once."""

@@ -8,6 +8,7 @@ import pytest
 from raft_config import Conditional, Setting, config, history
 from raft_config.conf import get_config
 from raft_config.exceptions import ConflictError, UnavailableError
+from raft_config.node.node import get_node
 from raft_config.node.raft import raft_node
 from raft_config.state_machine import Command
 from raft_config.writing.building.command_builder import encoded
@@ -108,6 +109,7 @@ def test_containers_that_take_turns_keep_each_other_s_rules(elsewhere):
     assert last("FEE") == (9, ADA)
 
 
+@pytest.mark.usefixtures("with_rivals")
 @pytest.mark.parametrize("lost_races", [0, 1, 5])
 def test_rule_that_is_stored_at_the_last_moment_is_kept(elsewhere, monkeypatch, lost_races):
     values = [*[Conditional(7, {"staff": 2})] * lost_races, Conditional(6, ADA)]
@@ -116,12 +118,19 @@ def test_rule_that_is_stored_at_the_last_moment_is_kept(elsewhere, monkeypatch, 
     assert last("FEE") == (9, ADA)
 
 
-def test_plain_values_do_not_conflict(elsewhere, monkeypatch):
+def test_process_loses_only_one_race_to_plain_values(elsewhere, monkeypatch):
     sent = overtake(monkeypatch, *[lambda: elsewhere(7)] * 3)
+    config.set("FEE", 8, timeout_seconds=0)
     config.set("FEE", 9, timeout_seconds=0)
-    assert (len(sent), config.FEE) == (1, 9)
+    assert (len(sent), config.FEE) == (3, 9)
 
 
+@pytest.fixture
+def with_rivals(deploy):
+    get_node().has_rival_writers = True
+
+
+@pytest.mark.usefixtures("with_rivals")
 def test_index_that_the_caller_expects_still_conflicts_with_a_plain_value(elsewhere, monkeypatch):
     index = config.set("FEE", 8)
     overtake(monkeypatch, lambda: elsewhere(7))
@@ -130,6 +139,7 @@ def test_index_that_the_caller_expects_still_conflicts_with_a_plain_value(elsewh
     assert last("FEE") == (7, {})
 
 
+@pytest.mark.usefixtures("with_rivals")
 @pytest.mark.parametrize("time", ["apply_at", "expires_at"])
 def test_change_with_a_time_is_planned_again_after_a_plain_value(elsewhere, monkeypatch, time):
     sent = overtake(monkeypatch, lambda: elsewhere(7))
@@ -140,6 +150,7 @@ def test_change_with_a_time_is_planned_again_after_a_plain_value(elsewhere, monk
 def test_rule_under_the_new_name_is_kept_by_a_write_that_saw_the_former_name(deploy, monkeypatch):
     config.FEE = 6
     deploy(FEE=None, CHARGE=Setting(5, renamed_from="FEE"))
+    get_node().has_rival_writers = True
     rule = Command("rule", encoded({"CHARGE": Conditional(6, ADA)}), reset=("FEE",))
     send = delivery.send
     overtake(monkeypatch, lambda: send(rule))

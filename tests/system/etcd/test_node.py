@@ -97,6 +97,7 @@ def test_what_another_node_wrote_comes_with_the_next_look(etcd_node, other):
 
 
 def test_plain_value_needs_no_second_entry_after_one_that_was_not_pulled_yet(etcd_node, other):
+    etcd_node.has_rival_writers = True
     config.set("LIMIT", 20)
     index = other.write(put("LIMIT", text(5)))
     assert config.set("LIMIT", 30) == index + 1
@@ -104,6 +105,7 @@ def test_plain_value_needs_no_second_entry_after_one_that_was_not_pulled_yet(etc
 
 @pytest.mark.parametrize("earlier_entries", [0, 1, etcd_log.MAX_READ])
 def test_plain_value_keeps_a_rule_that_was_not_pulled_yet(etcd_node, other, earlier_entries):
+    etcd_node.has_rival_writers = True
     config.set("LIMIT", 20)
     for number in range(earlier_entries):
         other.write(put("LIMIT", text(number)))
