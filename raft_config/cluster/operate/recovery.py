@@ -19,6 +19,7 @@ from django.utils.translation import gettext as _
 from django.utils.translation import override
 
 from ...conf import ETCD
+from ...conf.peers import follows_etcd
 from ...core.configuration import REMEMBERED_REMOVALS, Configuration, Member
 from ...core.log import Entry
 from ...core.state import NodeState, node_with_snapshot
@@ -257,7 +258,7 @@ def plan_detaching(node: Node) -> Standing:
     state = node.state
     # With etcd, only the database's location can identify a copy. So trust an operator who has
     # removed ENGINE.
-    if standing is Standing.ORIGINAL and not (state.is_alone or ETCD in state.configuration.voters):
+    if standing is Standing.ORIGINAL and not (state.is_alone or follows_etcd(state.configuration)):
         raise MembershipError(
             noop(
                 "Nothing shows that this database is a copy, so its cluster may need it. If it is "

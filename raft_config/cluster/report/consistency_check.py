@@ -26,7 +26,7 @@ from django.db import Error as DatabaseFailure
 from django.db import connections
 from django.utils import translation
 
-from ...conf import ETCD
+from ...conf.peers import follows_etcd
 from ...core.configuration import Member
 from ...node.node import Node, get_node
 from ...process.threads import start_thread
@@ -110,7 +110,7 @@ def _should_compare(node: Node) -> bool:
     So does a former leader that has raised an alarm, because no other node can clear it.
     """
     state = node.state
-    is_responsible = state.is_leader or ETCD in state.configuration.by_id
+    is_responsible = state.is_leader or follows_etcd(state.configuration)
     return is_responsible or bool(node.journal.tables.disagreement())
 
 

@@ -13,6 +13,7 @@ from concurrent.futures import Future, ThreadPoolExecutor, wait
 from dataclasses import dataclass
 
 from ...conf import ETCD
+from ...conf.peers import follows_etcd
 from ...conf.translation import localized_message
 from ...exceptions import (
     MisdirectedError,
@@ -152,7 +153,7 @@ def members_and_peers(node: Node) -> dict[str, str]:
     state = node.state
     config = node.config
     members = {node_id: node.address_of(node_id) for node_id in state.configuration.by_id}
-    if config.engine == ETCD or ETCD in members:
+    if config.engine == ETCD or follows_etcd(state.configuration):
         return members
     if state.last_log_index:
         return {**config.peers, **members}
