@@ -51,8 +51,6 @@ class Search:
     off: list[str] = field(default_factory=list)
     """The settings that were switched off."""
     page_id: str = ""
-    is_page_of_guest: bool = False
-    """Whether a guest has rendered the first page."""
     has_session: bool = False
     """Whether guests must not get the copy that this visitor renders."""
     differences: dict[Read, str] = field(default_factory=dict)
