@@ -36,9 +36,11 @@ def test_further_histories_keep_the_rules(first):
 
 
 @pytest.mark.long
-def test_histories_keep_the_rules_with_a_login():
-    report = search(0, 22, "--login")
-    assert "22 histories have kept the rules" in report, report
+@pytest.mark.parametrize("first", range(0, 22, 2))
+def test_histories_keep_the_rules_with_a_login(first):
+    """Only two at a time: after a restore, a node with an old token waits for a whole timeout."""
+    report = search(first, 2, "--login")
+    assert "2 histories have kept the rules" in report, report
 
 
 @pytest.mark.long
