@@ -31,6 +31,7 @@ def page(request):
     apps.get_model("waffle", "Switch")
     Flag.objects.count(), Order.objects.count()
     waffle.models.logger.info("Not a model")
+    Sample.objects.count()  # the project's own model has the name of one of waffle's
 """
 
 
