@@ -106,7 +106,9 @@ class Project(ProjectFolder):
         def values():
             assert server.poll() is None, log.read_text(errors="replace")
             with suppress(requests.ConnectionError, requests.exceptions.ChunkedEncodingError):
-                return requests.get(f"http://{address}/", timeout=PATIENCE_SECONDS).json()
+                response = requests.get(f"http://{address}/", timeout=PATIENCE_SECONDS)
+                if "Content-Length" in response.headers:  # a restart may cut it off before that
+                    return response.json()
             return {}
 
         log = self.folder / "server.log"
