@@ -54,6 +54,7 @@ TOOLS = (
     *("hypothesis", "markdown", "polib", "pytest", "pytest-django", "pytest-randomly"),
     *("pytest-xdist", "griffelib", "jinja2", "standardwebhooks", "time-machine", "uvicorn"),
     "django-dynamic-preferences",  # the benchmarks compare with it
+    "pymysql",  # the project that leaves constance imports it, on any database
 )
 """What these tests need beside the package and its extras."""
 
