@@ -55,6 +55,8 @@ def test_each_example_of_the_guide_works(site, package):
 
     site.append("settings.py", *blocks(GUIDE, "Declare", "python"))
     site.append("settings.py", 'TEMPLATES[0]["DIRS"] = [BASE_DIR / "mysite"]')
+    # A new project of Django 6.1 prints its mail, which Django's own deployment check refuses.
+    site.append("settings.py", 'SILENCED_SYSTEM_CHECKS = ["mail.E001"]')
     site.append("views.py", *blocks(GUIDE, "Read", "python"))
     site.append("checkout.html", *blocks(GUIDE, "Read", "html+django"))
     site.append("tests.py", *blocks(GUIDE, "Test", "python"))

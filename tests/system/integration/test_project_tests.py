@@ -230,6 +230,8 @@ def test_pytest_runs_them_too_and_every_snippet_of_the_page_on_testing(cluster):
     ):
         cluster.write(f"test_{number}.py", code)
     cluster.write("test_it.py", HEADER + WITHOUT_DATABASE + WITH_DATABASE + FUNCTIONS)
+    # Under nox this folder is inside the checkout, whose options pytest would take.
+    cluster.write("pytest.ini", "")
     plugins = ["-p", "no:cacheprovider", "-p", "raft_config.pytest_plugin"]
     assert "27 passed" in cluster.run("pytest", "-q", *plugins)
 
