@@ -4,13 +4,12 @@ from __future__ import annotations
 
 import argparse
 import statistics
-import tempfile
 import time
 from collections.abc import Mapping, Sequence
 from http import HTTPStatus
 from pathlib import Path
 
-from .both import set_up
+from .both import set_up, site_folder
 
 COUNT = 200
 DECLARATIONS = {f"NAME_{number:03}": (f"value {number}", "") for number in range(COUNT)}
@@ -21,7 +20,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--saves", type=int, default=15)
     options = parser.parse_args()
-    with tempfile.TemporaryDirectory(prefix="raft-config-bench-") as folder:
+    with site_folder() as folder:
         set_up(Path(folder), DECLARATIONS)
         rows = {
             "raft_config, one setting": "/admin/raft_config/storedvalue/edit/?name=NAME_007",

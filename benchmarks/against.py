@@ -40,7 +40,7 @@ WRITE_ALONE = """
 import pathlib, statistics, sys, tempfile
 from benchmarks.beside.load import times
 from benchmarks.both import set_up
-with tempfile.TemporaryDirectory(prefix="raft-config-bench-") as folder:
+with tempfile.TemporaryDirectory(prefix="raft-config-bench-", ignore_cleanup_errors=True) as folder:
     set_up(pathlib.Path(folder), {"NAME": ("value", "")})
     from raft_config import config
     for _line in sys.stdin:

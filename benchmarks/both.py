@@ -7,9 +7,15 @@ django-dynamic-preferences, which keeps a row for each value and a cache before 
 from __future__ import annotations
 
 import os
+import tempfile
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
+
+
+def site_folder() -> tempfile.TemporaryDirectory[str]:
+    """A folder for `set_up`. The site's threads may create a file while it is being removed."""
+    return tempfile.TemporaryDirectory(prefix="raft-config-bench-", ignore_cleanup_errors=True)
 
 
 def set_up(

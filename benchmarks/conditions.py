@@ -12,7 +12,6 @@ from __future__ import annotations
 
 import argparse
 import statistics
-import tempfile
 import time
 import timeit
 from collections.abc import Callable, Mapping
@@ -24,7 +23,7 @@ from typing import Any
 from django.http import HttpResponse
 from django.urls import path
 
-from .both import set_up
+from .both import set_up, site_folder
 from .read import Repeated, nanoseconds
 
 PLAIN, FLAG = "PLAIN", "NEW_CHECKOUT"
@@ -38,7 +37,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rounds", type=int, default=7)
     options = parser.parse_args()
-    with tempfile.TemporaryDirectory(prefix="raft-config-bench-") as folder:
+    with site_folder() as folder:
         declarations = dict.fromkeys((PLAIN, FLAG, CONTEXT_FLAG, *LISTS), (False, ""))
         set_up(Path(folder), declarations, apps=["waffle"])
         with context_with_customer():

@@ -10,7 +10,6 @@ from __future__ import annotations
 import argparse
 import json
 import statistics
-import tempfile
 import time
 from collections import defaultdict
 from collections.abc import Callable
@@ -24,7 +23,7 @@ import raft_config
 from raft_config import Conditional, Setting
 
 from .admin import logged_in
-from .both import set_up
+from .both import set_up, site_folder
 
 FLAG_COUNT = 10
 SHORT_LENGTH = 10
@@ -57,7 +56,7 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=7)
     parser.add_argument("--length", type=int, default=50_000)
     options = parser.parse_args()
-    with tempfile.TemporaryDirectory(prefix="raft-config-bench-") as folder:
+    with site_folder() as folder:
         set_up(Path(folder), {})
         create_users(options.length + options.rounds)
         client = logged_in()

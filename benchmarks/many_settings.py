@@ -9,7 +9,6 @@ import argparse
 import io
 import json
 import statistics
-import tempfile
 import time
 from collections.abc import Callable
 from pathlib import Path
@@ -18,7 +17,7 @@ from django.core.management import call_command
 from django.test import override_settings
 
 from .admin import logged_in
-from .both import set_up
+from .both import set_up, site_folder
 
 SIZES = ((100, 0), (1000, 0), (1000, 10), (5000, 0))
 """Settings, and conditions of each."""
@@ -30,7 +29,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--repeat", type=int, default=5)
     options = parser.parse_args()
-    with tempfile.TemporaryDirectory(prefix="raft-config-bench-") as folder:
+    with site_folder() as folder:
         set_up(Path(folder), {})
         client = logged_in()
         columns = [measure(client, Path(folder), *size, options.repeat) for size in SIZES]

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import argparse
 import statistics
-import tempfile
 import time
 import timeit
 from collections import defaultdict
@@ -24,7 +23,7 @@ from django.test import override_settings
 import raft_config
 from raft_config import Conditional, Setting
 
-from .both import set_up
+from .both import set_up, site_folder
 from .read import nanoseconds
 
 WAFFLE_FLAG = "FLAG"
@@ -44,7 +43,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rounds", type=int, default=5)
     options = parser.parse_args()
-    with tempfile.TemporaryDirectory(prefix="raft-config-bench-") as folder:
+    with site_folder() as folder:
         set_up(Path(folder), {}, apps=["waffle"])
         waffle_flag = create_waffle_flag()
         times: dict[str, dict[str, list[float]]] = defaultdict(lambda: defaultdict(list))

@@ -7,11 +7,10 @@ from __future__ import annotations
 
 import argparse
 import statistics
-import tempfile
 import time
 from pathlib import Path
 
-from .both import set_up
+from .both import set_up, site_folder
 
 
 def main() -> None:
@@ -20,7 +19,7 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=15)
     parser.add_argument("--writes", type=int, default=50)
     options = parser.parse_args()
-    with tempfile.TemporaryDirectory(prefix="raft-config-bench-") as folder:
+    with site_folder() as folder:
         set_up(Path(folder), {"NAME": ("value", "")})
         from constance import config as theirs  # noqa: PLC0415 - Django is set up by now
 

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import argparse
 import statistics
-import tempfile
 import time
 import uuid
 from datetime import timedelta
@@ -23,7 +22,7 @@ import raft_config
 from raft_config import Conditional, Setting
 from raft_config.state_machine import Command, Note
 
-from .both import set_up
+from .both import set_up, site_folder
 
 NAMES = ("PRICE", "FEE", "SLOTS")
 DAYS = 30
@@ -42,7 +41,7 @@ def main() -> None:
         "SETTINGS": {name: Setting(0) for name in NAMES} | others,
         "CONTEXT": lambda _request: {"clinic": None},
     }
-    with tempfile.TemporaryDirectory(prefix="raft-config-bench-") as folder:
+    with site_folder() as folder:
         set_up(Path(folder), {})
         with override_settings(RAFT_CONFIG=site | {"VERSION_FILE": f"{folder}/version"}):
             now = time.time()

@@ -12,7 +12,6 @@ import shutil
 import socket
 import statistics
 import subprocess
-import tempfile
 import time
 import timeit
 from collections.abc import Callable, Iterator, Mapping
@@ -20,7 +19,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-from .both import set_up
+from .both import set_up, site_folder
 from .nodes import running, wait_for
 
 DECLARATIONS = {f"NAME_{number}": (f"value {number}", "") for number in range(50)}
@@ -48,7 +47,7 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=7)
     parser.add_argument("--changes", type=int, default=100)
     options = parser.parse_args()
-    with tempfile.TemporaryDirectory(prefix="raft-config-bench-") as folder, redis() as port:
+    with site_folder() as folder, redis() as port:
         large_values = {**LONG_VALUES, "PLANS": PLANS}
         set_up(
             Path(folder),
