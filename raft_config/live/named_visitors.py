@@ -1,8 +1,9 @@
 """The visitor of `config.context(user=..., plan=...)`, whom the caller has described.
 
 Without a request, CONTEXT cannot be called. If its attributes counted as None, `plan is not free`
-would hold for a free user. So a read raises if one that the caller has left out could change the
-value. The built-in attributes never raise: a user who is given only by name is not staff.
+would hold for a free user. So a read raises if one could change the value, and neither the caller
+nor WITHOUT_REQUEST has it. The built-in attributes never raise: a user who is given only by name is
+not staff.
 """
 
 from __future__ import annotations
@@ -17,7 +18,8 @@ from ..conf import get_config
 from ..schema import Conditional
 from ..schema.conditions.conditional import ALL, SHARE, WAFFLE_COOKIE, Condition
 from ..schema.sameness import is_same
-from .attributes import NoValueError, case_skipping_missing
+from .attributes import NoValueError
+from .exclusions import case_skipping_missing
 from .visitors import NestedVisitor, Visitor, current_visitor, dummy_request, examples_from
 
 _names_by_context: Final[dict[object, frozenset[str]]] = {}
@@ -63,6 +65,12 @@ class UserOfRequest(Visitor):
 class VisitorWithoutRequest(Visitor):
     """The user or the tenant of a task, or somebody other than the visitor of the request."""
 
+    def default_attributes(self) -> Mapping[str, Any]:
+        config = get_config()
+        if config.user_context and self.is_given("user"):
+            return {}  # USER_CONTEXT might replace any of them, but cannot be called with a name
+        return config.without_request
+
     def needed_attributes(
         self, reader: Visitor, conditional: Conditional, salt: str
     ) -> Collection[str]:
@@ -87,7 +95,7 @@ def _deciding_attributes(
     """Those of the unknown attributes whose value could change what the visitor gets."""
     # A plain `Conditional`, so that no roll-out counts this as a read.
     others = Conditional(conditional.value).with_rules(conditional.skipping(unknown).rules)
-    deciding, usual = case_skipping_missing(others, visitor, salt)
+    deciding, usual = case_skipping_missing(others, visitor, salt, {})
     needed: set[str] = set()
     shares = sum(condition.share or 0 for _text, condition, _value in conditional.rules)
     for text, condition, value in conditional.rules:

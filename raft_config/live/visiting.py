@@ -2,7 +2,8 @@
 
     middleware  -->  visiting(Visitor(request))  -->  config.NAME uses it, if NAME has conditions
 
-A task or a command has no visitor, unless it gives one. Only conditions on the node hold there.
+A task or a command has no visitor, unless it gives one. Only conditions on the node and the
+active language hold there.
 """
 
 from __future__ import annotations
@@ -22,7 +23,6 @@ from .visitors import (
     Visitor,
     current_visitor,
     fragment_reads,
-    is_node_built_in,
     log_unavailable,
     note_for_fragment,
 )
@@ -103,15 +103,15 @@ def value_for_unknown_visitor(conditional: Conditional, error: UnavailableError)
 
 
 def value_without_visitor(name: str, conditional: Conditional) -> Any:
-    """Return the value when there is no visitor, so that only conditions on the node can hold.
+    """Return the value when there is no visitor, so that only the node and the language count.
 
     A warning is logged once for conditions that need a request.
     """
     if _read_without_visitor.get(name) is not conditional:
         _read_without_visitor[name] = conditional
         log_unavailable(name, _request_only_attributes(conditional))
-    if conditional.for_nodes and is_node_built_in():
-        return Visitor().decide(name, conditional.for_nodes)[1]
+    if conditional.without_visitor:
+        return Visitor().decide(name, conditional.without_visitor)[1]
     if fragment_reads.get() is not None:  # for speed
         note_for_fragment(name, conditional, conditional.value)
     return conditional.value

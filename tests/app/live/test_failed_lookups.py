@@ -5,7 +5,6 @@ from decimal import InvalidOperation
 import pytest
 import requests
 from django.contrib.auth.models import AnonymousUser, Group, User
-from django.core.exceptions import ValidationError
 from django.core.signing import SignatureExpired
 from django.db import OperationalError, connection
 from django.http import HttpResponse
@@ -151,14 +150,15 @@ def test_request_for_a_refused_host_has_no_site():
 
 
 @pytest.mark.parametrize("is_lazy", [False, True])
-def test_first_rule_that_would_fail_for_guests_is_refused(
-    transactional_db, update_raft_config, is_lazy
+def test_first_rule_that_fails_for_an_example_guest_is_stored_with_a_warning(
+    transactional_db, update_raft_config, caplog, is_lazy
 ):
     fail = raising(NotInGeoDatabaseError())
     update_raft_config(CONTEXT=(lambda _request: {"country": fail}) if is_lazy else fail)
     config.PRICE = Conditional(10, {"staff": 5})
-    with pytest.raises(ValidationError, match=r"country would make pages fail.+NotInGeoDatabase"):
-        config.PRICE = Conditional(10, {"staff": 5, "country is CH": 7})
+    config.PRICE = Conditional(11, {"staff": 5, "country is CH": 7})
+    assert config.base_value("PRICE") == 11
+    assert "CONTEXT raises NotInGeoDatabaseError for an example guest" in caplog.text
 
 
 def test_context_that_needs_a_middleware_to_activate_its_tenant_may_get_a_rule(

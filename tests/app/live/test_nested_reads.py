@@ -109,17 +109,3 @@ def test_flag_that_needs_no_context_is_right_in_each_call_so_the_project_may_cac
     with on_for(A="user is ada", B="country is CH", C="has_b"):
         seen.clear()
         assert (read("C"), seen) == ([True], {True})
-
-
-def test_flag_may_have_a_rule_on_the_projects_own_node(site, caplog):
-    site(CONTEXT=lambda _request: {"node": "leaf", "has_a": config.A})
-    with on_for(A="node is leaf", B="has_a"):
-        assert read("B") == [True]
-    assert "cannot be evaluated" not in caplog.text
-
-
-def test_rule_on_the_projects_own_node_does_not_hold_without_a_visitor(site):
-    site(CONTEXT=lambda _request: {"node": "leaf"})
-    with on_for(A="node is not leaf"):
-        assert config.A is False
-        assert config.explain("A").value is False
