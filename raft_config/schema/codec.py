@@ -620,6 +620,10 @@ class Cleaner(Codec[T]):
             raise validation_error(SchemaError(noop("is secret, and so the same for everybody")))
 
     def _clean_conditional(self, conditional: schema.Conditional) -> tuple[T, str]:
+        parts = [conditional.value, *(value for _text, value in conditional.cases)]
+        if any(isinstance(part, schema.Conditional) for part in parts):
+            problem = noop("has a Conditional within a Conditional; join conditions with “and”")
+            raise validation_error(SchemaError(problem))
         value = self._clean(plain_value(conditional.value))[0]
         if not conditional.cases:
             return cast("T", schema.Conditional(value)), self._round_trip(value)[1]
