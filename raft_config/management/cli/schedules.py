@@ -21,7 +21,7 @@ from ...writing.planning.schedule_changes import plan_cancel, plan_edit, plan_en
 from .command import Subcommand, require_setting
 from .diffs import text_data, text_line
 from .terminal import Exit, Terminal, json_option, local_time, one_line, utc_time
-from .values import assigned_values
+from .values import assigned_values, condition_options, with_given_conditions
 from .write_options import (
     answer_cancellation,
     catch_up,
@@ -118,6 +118,7 @@ def _id_arguments(parser: ArgumentParser) -> None:
 def _edit_arguments(parser: ArgumentParser) -> None:
     _id_arguments(parser)
     parser.add_argument("assignments", nargs="*", metavar="NAME=VALUE", help=_("the new values"))
+    condition_options(parser)
     start = parser.add_mutually_exclusive_group()
     start.add_argument(
         "--apply-at", dest="new_apply_at", type=instant, metavar="WHEN", help=_("the new start")
@@ -132,6 +133,7 @@ def _edit_arguments(parser: ArgumentParser) -> None:
 
 def _edit(terminal: Terminal, options: Namespace) -> Exit:
     values = assigned_values(options.assignments) if options.assignments else {}
+    values = with_given_conditions(values, options)
     # For `plan_edit`, None removes a time and ... leaves it unchanged.
     start = options.new_apply_at or ...
     if options.now:
