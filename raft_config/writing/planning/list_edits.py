@@ -10,7 +10,9 @@ from __future__ import annotations
 import time
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from typing import Final
+from typing import Any, Final
+
+from django.utils.translation import gettext as _
 
 from ...exceptions import ConflictError, InvalidCommandError, noop
 from ...live.cache import latest
@@ -20,7 +22,7 @@ from ...state_machine import Answer
 from ..answering.from_python import write_from_python
 from ..answering.stored_change import StoredChange
 from ..building.command_builder import Author
-from ..forecasting.consequences import Effects
+from ..forecasting.consequences import Consequence, ConsequenceKind, Effects
 from ..forecasting.trial import Present
 from ..sending.delivery import catch_up, earlier_answer, read_latest
 from .backoff import back_off
@@ -52,6 +54,14 @@ class ListEdit(ChangePlan):
             if plan.is_empty:  # perhaps by a retry with the same request id
                 return earlier_answer(author.id) or Answer(0)
         return ChangePlan.make(plan, author)
+
+    def effects_with(self, *args: Any, **kwargs: Any) -> Effects:
+        effects = ChangePlan.effects_with(self, *args, **kwargs)
+        for name in self.returns:
+            text = _("The temporary value of %(name)s gets a new id: it is no longer %(id)d.")
+            facts = {"name": name, "id": self.expected[name]}
+            effects.consequences.append(Consequence(ConsequenceKind.NEW_ID, name, text % facts))
+        return effects
 
     def trial_to_log(self) -> Callable[[], Effects] | None:
         """The items of a typed list are clean already, so only `make` validates the whole list."""
