@@ -3,7 +3,7 @@
 `==` is not enough: True equals 1, 5.5 equals 5.50, and it ignores the order of a dict's keys. Nor
 is `repr`: a project's own class may have none, or one that hides a difference.
 
-Both functions also take a `Conditional`, whose salt does not count, a rule, or a list of rules.
+These functions also take a `Conditional`, whose salt does not count, a rule, or a list of rules.
 """
 
 from __future__ import annotations
@@ -23,6 +23,11 @@ _EPOCH: Final = dt.datetime(1970, 1, 1, tzinfo=dt.timezone.utc)
 
 def is_same(first: Any, second: Any) -> bool:
     return first is second or key_of(first) == key_of(second)
+
+
+def is_equal(first: Any, second: Any) -> bool:
+    """Like `==`, for any type of setting. A retry may have its keys in another order."""
+    return bool(_comparable(first) == _comparable(second))
 
 
 def key_of(value: Any) -> str:

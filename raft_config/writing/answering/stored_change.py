@@ -15,7 +15,7 @@ from functools import cached_property
 
 from ...history import records
 from ...live.setting_state import SettingState, state_in
-from ...schema.sameness import is_same
+from ...schema.sameness import is_equal
 from ...state_machine import Plan
 
 
@@ -64,6 +64,6 @@ class StoredChange:
             return False
         if stored.problem or stored.has_value_of(wanted):
             return True
-        if with_conditions and not is_same(stored.cases, wanted.cases):
+        if with_conditions and not is_equal(stored.cases, wanted.cases):
             return False
-        return is_same(stored.value, wanted.value)  # a secret is encrypted differently each time
+        return is_equal(stored.value, wanted.value)  # a secret is encrypted differently each time

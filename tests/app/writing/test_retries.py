@@ -27,6 +27,7 @@ from raft_config import (
 from raft_config.exceptions import (
     AwaitingApprovalError,
     ConflictError,
+    InvalidCommandError,
     StaleRequestError,
 )
 from raft_config.models import LogEntry
@@ -532,3 +533,29 @@ def test_end_now_is_not_approved_after_a_change_that_was_made_meanwhile(deploy, 
     with pytest.raises(StaleRequestError, match="out of date"):
         approvals.approve(number + 1, user=User.objects.create_superuser("bob"))
     assert config.PRICE == 99
+
+
+RATES = {"usd": 1.1, "gbp": 0.8}
+REORDERED = {"gbp": 0.8, "usd": 1.1}
+WRITES_OF_RATES = {
+    "value": lambda rates: config.set("RATES", {"today": rates}, **WHO),
+    "scheduled": lambda rates: config.set("RATES", rates, apply_at=SOON, **WHO),
+    "rules": lambda rates: config.set("RATES", Conditional({}, {"staff": rates}), **WHO),
+}
+
+
+@pytest.mark.parametrize("name", WRITES_OF_RATES)
+def test_a_retry_may_have_its_keys_in_another_order(name, deploy, update_raft_config):
+    update_raft_config(SETTINGS={"RATES": Setting({})})
+    write = WRITES_OF_RATES[name]
+    assert write(RATES) == write(REORDERED)
+    with pytest.raises(InvalidCommandError, match="used for another change"):
+        write({**RATES, "usd": 1.2})
+
+
+def test_a_retry_of_a_request_may_have_its_keys_in_another_order(ada, update_raft_config):
+    update_raft_config(SETTINGS={"RATES": Setting({}, approval=True)})
+    for rates in (RATES, REORDERED):
+        with pytest.raises(AwaitingApprovalError):
+            config.set("RATES", rates, **WHO)
+    assert len(approvals.open_requests()) == 1
