@@ -14,7 +14,7 @@ from .form_fields import is_factory
 from .item_types import CHOICE, Items
 from .kinds import BUILTIN, ContainerField, Kind, with_typed_items
 from .labels import Labels, setting_labels
-from .list_syntax import is_json
+from .list_syntax import is_json, remark_in
 from .list_text import ListText
 from .registry import type_of_kind, without_none
 from .strict_json import plain_value
@@ -87,6 +87,15 @@ def from_variable(setting: DeclaredType[Any], text: str) -> str:
     with suppress(ValidationError):  # `Setting.parse` reports it, and hides a secret
         # Nobody puts a table or a remark into a variable, so write the items unmistakably.
         return list_text.write(list_text.parse_lines(text))
+    return text
+
+
+def from_argument(setting: DeclaredType[Any], text: str) -> str:
+    """Prepare an argument of a command. It has no remark, unless it holds the lines of a file."""
+    if takes_items(setting) and "\n" not in text and remark_in(text) and not is_json(text):
+        list_text = ListText(written_items(setting, setting_labels(setting)))
+        with suppress(ValidationError):  # `Setting.parse` reports it
+            return list_text.write(list_text.parse_lines(text))
     return text
 
 

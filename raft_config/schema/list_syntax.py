@@ -33,10 +33,12 @@ _QUOTED_CELL: Final = rf"(?<!{_WITHIN_CELL})(?P<item>{_QUOTED_ITEM})(?!{_WITHIN_
 QUOTED_ITEM_OR_COMMA: Final = rf"{_QUOTED_CELL}|,"
 _MAIL_ADDRESS: Final = rf"(?<!{_WITHIN_CELL})[\w.+-]+@[\w.-]+"
 _ROW_OF_IDS: Final = rf'[\d"\s.+\-{SEPARATORS}{_BARS}]+'
-_COLOUR: Final = rf"#(?!\d+\b)(?:[0-9a-fA-F]{{3}}){{1,2}} *(?:[{SEPARATORS}]|$)"
-"""Not `#123`, which may be the number of a ticket."""
-_REMARK: Final = rf"(?:(?<=\s)|^(?=#+$|#\S*\s))(?!{_COLOUR})#.*"
-"""A `#` after a space, or before several words. A line such as `#general` is an item."""
+_COLOUR: Final = r"(?i:#(?:(?!\d+\b|[a-f]+\b)[\da-f]{6}|(?P<grey>[a-f])(?P=grey){2,5}))"
+"""Neither the number of a ticket, such as `#123`, nor a word, such as `#bad` or `#2fa`."""
+_END_OF_CELL: Final = rf" *(?=[{SEPARATORS}]|$)"
+_TAG_CELL: Final = rf"(?:^|[{SEPARATORS}] *)#\w+{_END_OF_CELL}"
+_REMARK: Final = rf"(?P<remark>(?:(?<=\s)|^(?=#+$|#\S*\s))(?!{_COLOUR}{_END_OF_CELL})#.*)"
+"""A `#` after a space, or before several words. A cell such as `#general` is an item."""
 _RULER: Final = r"(?=.*[-─═]{4}|.*[+|┼╪]|.*-- +--)(?=.*[-─═]{2})[-+|: \u2500-\u257f]+"
 """The line above or below the header of a table, as in `----+------` or `| --- | --- |`."""
 _FOOTER: Final = r"\(\d+ rows?\)"
@@ -105,8 +107,8 @@ def remark_in(line: str) -> str:
     """What looks like a remark outside quotes, as in `mill.example #pilot`; "" if there is none."""
     if "#" not in line:
         return ""
-    matches = re.finditer(f"{_QUOTED_CELL}|{_REMARK}", line)
-    return next((match[0] for match in matches if not match["item"]), "")
+    matches = re.finditer(f"{_QUOTED_CELL}|{_TAG_CELL}|{_REMARK}", line)
+    return next((match[0] for match in matches if match["remark"]), "")
 
 
 def line_with_columns(text: str, *, is_free_text: bool) -> int | None:

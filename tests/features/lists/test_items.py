@@ -310,9 +310,27 @@ def test_commands_edit_a_list_and_a_flag():
     assert who_has("CHAT") == ["ann", "cyd"]
 
 
+@pytest.mark.parametrize("item", ["Store #12", "# 1", 'The "Mill" #2'])
+def test_argument_has_no_remark(item):
+    run("add", "BETA", item, "ann")
+    run("add", "CHAT", item, "--attribute", "org")
+    assert list(config.BETA) == [item, "ann"]
+    assert config.context(org=item).CHAT is True
+    run("remove", "BETA", item)
+    run("remove", "CHAT", item, "--attribute", "org")
+    assert list(config.BETA) == ["ann"]
+    assert config.context(org=item).CHAT is False
+
+
+def test_piped_line_still_has_a_remark(monkeypatch):
+    monkeypatch.setattr("sys.stdin", Stdin("spam.example #bad\n"))
+    assert "“#bad” looks like a remark" in run("add", "BETA", "-").error
+
+
 @pytest.mark.parametrize(
     ("words", "problem"),
     [
+        (["BETA", "# Testers\nann"], "looks like a remark"),
         (["BETA", "ann,ben"], "comma"),
         (["BETA", ""], "empty"),
         (["IDS", "seven"], "whole number"),
