@@ -90,7 +90,8 @@ class GivenValue:
         stored = setting.kind.stored
         if stored in {"float", "decimal"} and re.fullmatch(r"-?\d+\.\d+", str(self.value)):
             return setting.clean(Decimal(str(self.value)))
-        if stored == "timedelta" and _is_number(self.value):
+        is_digits = re.fullmatch(r"-?\d+(\.\d+)?", str(self.value))
+        if stored == "timedelta" and (is_digits or _is_number(self.value)):
             return setting.clean(float(self.value))  # seconds, however many
         if self.is_preference and self.value is None and not setting.nullable:
             return setting.parse("")

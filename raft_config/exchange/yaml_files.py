@@ -119,8 +119,10 @@ def _check_event(event: Any, depth: int) -> None:
         raise _error_at(event, _("the file %s") % localized_message(too_deep()))
 
 
-def _error_at(event: Any, problem: str) -> yaml.MarkedYAMLError:
-    return yaml.MarkedYAMLError(problem=problem, problem_mark=event.start_mark)
+def _error_at(event: Any, problem: str) -> InvalidImportError:
+    mark = event.start_mark
+    facts = {"line": mark.line + 1, "column": mark.column + 1, "problem": problem}
+    return InvalidImportError(_("line %(line)d, column %(column)d: %(problem)s") % facts)
 
 
 def _read_value(value: Any, line: int) -> GivenValue:

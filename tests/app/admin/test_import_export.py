@@ -59,6 +59,7 @@ def test_file_that_was_overtaken_is_looked_at_again(editor, elsewhere):
     [
         (b"{", "line 1"),
         (b"\xe9", "save it as UTF-8"),
+        (b"PK\x03\x04\x14\xe9", "Save the sheet as CSV"),
         ({"LIMIT": "many"}, "LIMIT: "),
         ([1], "the file holds no settings"),
     ],
