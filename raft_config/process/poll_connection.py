@@ -20,7 +20,7 @@ from collections.abc import Callable
 from random import SystemRandom
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
-from ..compat import driver_of, has_failed
+from ..compat import driver_of, has_failed, without_instrumentation
 from ..conf.isolation import connection_belongs_to_test
 from ..storage.vendors import vendor_class
 from .connections import close, in_place, is_stock, new_connection
@@ -111,6 +111,7 @@ class PollConnection:
         return self._is_worth_keeping and self.seconds_left <= 0
 
     @fork_gate.passing()
+    @without_instrumentation()
     def run(self, query: Callable[[], Result]) -> Result:
         """Run the query with this connection as `connections[alias]`."""
         result = run_blocking(in_place(self._django)(query), driver_of(self._django))

@@ -22,7 +22,7 @@ from django.db import Error as DatabaseFailure
 
 from .poll_connection import PollConnection
 from .site_connection import RunQuery
-from .threads import SLICE_SECONDS, Call, scheduler_id, try_spawn, wait
+from .threads import SLICE_SECONDS, Call, scheduler_id, try_spawn, wait, wait_as_daemon
 
 CONNECT_WAIT_SECONDS = 3.0
 """How much longer a caller waits while a connection is opened. A healthy server may need that."""
@@ -207,7 +207,7 @@ class PollThread:
 
     def _idle(self, connection: PollConnection) -> None:
         if connection.listener is None:
-            self._woken.wait(connection.seconds_left)
+            wait_as_daemon(self._woken, connection.seconds_left)
             return
         pause = connection.reported_at + BURST_SECONDS - time.monotonic()
         if pause > 0:

@@ -8,8 +8,11 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from contextvars import Context, ContextVar, copy_context
-from typing import Final, Generic, TypeVar
+from typing import Any, Final, Generic, TypeVar
 
+from django.db import connections
+
+from .connections import close
 from .forks import fork_gate, is_about_to_fork
 from .sqlite_forks import guard_this_thread
 
@@ -49,6 +52,9 @@ def start_thread(name: str, target: Callable[..., object], *arguments: object) -
             target(*arguments)
         finally:
             if not has_green_threads():  # the OS thread outlives a green thread
+                for connection in connections.all(initialized_only=True):
+                    if connection.connection is not None:
+                        close(connection)
                 fork_gate.note_exit()
 
     thread = threading.Thread(target=run, name=name, daemon=True)
@@ -136,6 +142,16 @@ def wait(done: threading.Event, seconds: float) -> float:
         done.wait(min(seconds, SLICE_SECONDS))
         seconds -= min(time.monotonic() - begun_at, 2 * SLICE_SECONDS)
     return seconds
+
+
+def wait_as_daemon(woken: threading.Event, seconds: float) -> None:
+    """Like `woken.wait`. A greenlet that waits here does not keep `gevent.wait()` from ending."""
+    gevent: Any = sys.modules.get("gevent")
+    if _has_gevent() and isinstance(gevent.getcurrent(), gevent.Greenlet):
+        with gevent.Timeout(seconds, exception=False, ref=False):
+            woken.wait()
+    else:
+        woken.wait(seconds)
 
 
 def run_blocking(call: Callable[[], Result], driver: str) -> Result:

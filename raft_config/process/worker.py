@@ -15,7 +15,7 @@ from typing import Final
 from ..conf.isolation import may_work_in_background
 from ..conf.problem_log import OngoingProblems
 from ..exceptions import ConfigurationError
-from .threads import try_spawn
+from .threads import try_spawn, wait_as_daemon
 
 logger = logging.getLogger("raft_config")
 
@@ -38,6 +38,8 @@ class Worker:
         """`turn_seconds` returns how long to sleep between two turns."""
         self.jobs: dict[Job, float] = {}
         """Maps each job to the monotonic time of its first call."""
+        self.idle_job: Job | None = None
+        """The one job that no program waits for."""
         self._turn_seconds = turn_seconds
         self._begin_process()
 
@@ -120,7 +122,11 @@ class Worker:
                     self._call(job)
             self._problems.note_success()
             first_begins_at = min([*self.jobs.values()], default=0.0)
-            woken.wait(max(self._turn_seconds(), first_begins_at - time.monotonic()))
+            seconds = max(self._turn_seconds(), first_begins_at - time.monotonic())
+            if [*self.jobs] == [self.idle_job]:
+                wait_as_daemon(woken, seconds)
+            else:  # the program may be waiting for a signal
+                woken.wait(seconds)
             woken.clear()
         ended.set()
 
@@ -155,6 +161,7 @@ class IdlePolls:
         self.checked_at = -math.inf
         self._serves_since = math.inf
         self._worker = worker
+        worker.idle_job = self._run
         self._poll = poll
         self._is_enabled = is_enabled
 

@@ -30,7 +30,7 @@ from requests.adapters import HTTPAdapter
 from requests.exceptions import ProxyError, SSLError
 from urllib3 import exceptions as urllib3_errors
 
-from ..compat import socket_of
+from ..compat import socket_of, without_instrumentation
 from ..conf import RaftConfig, name_of
 from ..exceptions import (
     ConfigurationError,
@@ -40,7 +40,6 @@ from ..exceptions import (
     PeerUnavailableError,
     PeerUnreachableError,
 )
-from .tracing import without_instrumentation
 
 CONNECT_TIMEOUT_SECONDS: Final = 1.0
 MAX_CONNECTIONS: Final = 64

@@ -15,7 +15,7 @@ Without `opentelemetry-api`, or until the project has set a provider, no span is
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from typing import Any, ParamSpec
 
 try:
@@ -83,19 +83,6 @@ def with_current_trace(function: Callable[Arguments, None]) -> Callable[Argument
             context.detach(token)
 
     return call
-
-
-@contextmanager
-def without_instrumentation() -> Iterator[None]:
-    """Hide a call from the project's instrumentation of `requests` and urllib3.
-
-    That would make a trace of each heartbeat, and send the project's baggage to peers and etcd.
-    """
-    with ExitStack() as stack:
-        if IS_AVAILABLE:
-            token = context.attach(context.set_value("suppress_instrumentation", value=True))
-            stack.callback(context.detach, token)
-        yield
 
 
 def is_traced() -> bool:

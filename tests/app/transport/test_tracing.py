@@ -226,11 +226,12 @@ EMPTY_NAMESPACE = (
 def test_everything_works_without_the_tracing_library(lack):
     program = (
         f"import sys, types; {lack}\n"
+        "from raft_config import compat\n"
         "from raft_config.transport import tracing\n"
         "def work(): return None\n"
         "with tracing.writing('a'), tracing.asking('raft', 'b'): assert tracing.headers() == {}\n"
         "with tracing.answering('raft', 'a', {'traceparent': 'x'}): pass\n"
-        "with tracing.without_instrumentation(): pass\n"
+        "with compat.without_instrumentation(): pass\n"
         "assert tracing.with_current_trace(work) is work\n"
         "assert not tracing.IS_AVAILABLE\n"
     )

@@ -405,3 +405,127 @@ def test_only_the_projects_own_calls_make_http_spans_and_carry_its_baggage(proje
     project.write("program.py", f"import django; django.setup(); URL = {url!r}{CALLS_WITH_BAGGAGE}")
     assert project.run("program") == "POST\n"
     assert [headers.get("baggage") for headers in received] == [None, None, "customer=alice"]
+
+
+# -- OpenTelemetry's instrumentation of the database
+
+IDLE_POLLS_WITH_TRACES = """
+import sqlite3, threading
+from opentelemetry import trace
+from opentelemetry.instrumentation.sqlite3 import SQLite3Instrumentor
+from opentelemetry.sdk.trace import SpanProcessor, TracerProvider
+from django.contrib.auth.models import Group
+from raft_config import config
+from raft_config.process import refresher, worker
+from raft_config.storage import queries
+
+class Printer(SpanProcessor):
+    def on_end(self, span):
+        print(span.attributes["db.statement"].split()[-1])
+
+polls = threading.Semaphore(0)
+
+def count(alias, poll=queries.poll_node):
+    result = poll(alias)
+    other_process.execute("UPDATE raft_config_node SET values_hash = values_hash + 1")
+    polls.release()
+    return result
+
+other_process = sqlite3.connect("db.sqlite3", check_same_thread=False, isolation_level=None)
+queries.poll_node = count
+worker.IDLE_POLL_SECONDS = refresher.POLL_SECONDS = 0.05
+trace.set_tracer_provider(TracerProvider(active_span_processor=Printer()))
+SQLite3Instrumentor().instrument()
+assert config.MAX_ITEMS == 30
+assert all(polls.acquire(timeout=60) for _ in range(3))
+Group.objects.count()
+"""
+
+
+def test_only_the_projects_own_queries_make_spans_in_an_idle_process(project):
+    if not find_spec("opentelemetry.instrumentation"):
+        pytest.skip("OpenTelemetry's instrumentation is not installed")
+    project.run("django", "migrate")
+    project.run("django", "raft_config", "set", "MAX_ITEMS=30")
+    project.write("program.py", f"import django; django.setup(){IDLE_POLLS_WITH_TRACES}")
+    assert project.run("program") == '"auth_group"\n'
+
+
+# -- programs that save with raw=True
+
+REVERT_AND_SYNC = """
+import reversion
+from django.contrib.auth.models import User
+from django.core.management import call_command
+from reversion.models import Version
+from raft_config import Conditional, config
+
+def print_blocked():
+    print([user.username for user in User.objects.all() if config.context(user=user).BLOCKED])
+
+reversion.register(User)
+with reversion.create_revision():
+    user = User.objects.create(pk=1, username="bob")
+config.BLOCKED = Conditional(False, {"user is bob": True})
+first = Version.objects.get()
+for revert in (first.revert, first.revision.revert):
+    user.username = "robert"
+    user.save()
+    revert()
+    print_blocked()
+call_command("syncdata", "users.json", verbosity=0)
+print_blocked()
+"""
+
+CAROL_IN_THE_ROW_OF_BOB = """[
+    {"model": "auth.user", "pk": 1, "fields": {"username": "carol", "password": "!"}},
+    {"model": "auth.user", "pk": 2, "fields": {"username": "bob", "password": "!"}}
+]"""
+
+
+def test_rule_follows_django_reversion_but_not_syncdata(project):
+    if not (find_spec("reversion") and find_spec("django_extensions")):
+        pytest.skip("django-reversion or django-extensions is not installed")
+    project.configure(
+        "INSTALLED_APPS += ['reversion', 'django_extensions']\n"
+        "RAFT_CONFIG['SETTINGS']['BLOCKED'] = (False,)"
+    )
+    project.write("users.json", CAROL_IN_THE_ROW_OF_BOB)
+    project.write("program.py", f"import django; django.setup(){REVERT_AND_SYNC}")
+    project.run("django", "migrate")
+    assert project.run("program").splitlines() == ["['bob']"] * 3
+
+
+# -- gevent
+
+BATCH = """
+from gevent import monkey
+monkey.patch_all()
+import django, gevent
+django.setup()
+from raft_config import config
+from raft_config.conf import get_config
+from raft_config.process import refresher, worker
+from raft_config.signals import config_changed
+
+worker.IDLE_POLL_SECONDS = 0.2
+refresher.POLL_SECONDS = 0.05
+assert config.MAX_ITEMS == 20
+idle_polls = refresher.refresher_of(get_config()).idle_polls
+for _ in range(3):
+    checked_at = idle_polls.checked_at
+    with gevent.Timeout(30):
+        while idle_polls.checked_at == checked_at:
+            gevent.sleep(0.01)
+print("ends:", gevent.wait(timeout=30))
+config_changed.connect(lambda **_: None, weak=False)
+print("ends with a receiver:", gevent.wait(timeout=0.5))
+"""
+
+
+def test_script_that_has_read_a_setting_can_end_with_gevent_wait(project):
+    if not find_spec("gevent"):
+        pytest.skip("gevent is not installed")
+    project.write("program.py", BATCH)
+    project.run("django", "migrate")
+    assert project.run("program") == "ends: True\nends with a receiver: False\n"

@@ -381,3 +381,46 @@ def test_conditions_hold_when_a_test_overrides_the_middleware(declared, settings
     with mock.patch.object(config, "MAX_ITEMS", Conditional(20, {"site is testserver": 99})):
         respond = settings_for_visitor(lambda _request: HttpResponse(str(config.MAX_ITEMS)))
         assert respond(rf.get("/")).content == b"99"
+
+
+CLOSES_CONNECTIONS = """
+import sqlite3, time
+from django.contrib.auth.models import Group
+from django.db import connection
+from raft_config.process.queries import query_in_thread
+from raft_config.process.threads import start_thread
+
+def is_open(driver_connection):
+    try:
+        return driver_connection.total_changes >= 0
+    except sqlite3.ProgrammingError:
+        return False
+
+class InMemory(TestCase):
+    def test_connections(self):
+        assert connection.is_in_memory_db()
+        opened, connect = [], sqlite3.dbapi2.connect
+
+        def watched(*arguments, **options):
+            opened.append(connect(*arguments, **options))
+            return opened[-1]
+
+        with mock.patch("sqlite3.dbapi2.connect", watched):
+            assert config.MAX_ITEMS == 20
+            query_in_thread("default", Group.objects.count, seconds=None)
+            start_thread("raft-step", Group.objects.count).join()
+        assert len(opened) == 3
+        deadline = time.monotonic() + 30
+        while any(map(is_open, opened)):
+            assert time.monotonic() < deadline, "a connection stays open"
+            time.sleep(0.01)
+        assert Group.objects.count() == 0
+"""
+
+
+@pytest.mark.slow
+def test_threads_close_their_connections_to_a_database_in_memory(tmp_path):
+    """Since Python 3.13, a connection that is never closed gives a ResourceWarning."""
+    project = Project(tmp_path)
+    project.write("test_closing.py", HEADER + CLOSES_CONNECTIONS)
+    assert "Ran 1 test" in project.run("django", "test", "test_closing")
