@@ -70,7 +70,7 @@ RUN_BY_THEIR_OWN_TEST = {
     "docs/start/constance.md": ("app/cli/test_moving.py", 7),
     "docs/cluster/deployment.md": ("system/installed/test_deployment.py", 9),
     "docs/cluster/etcd.md": ("system/etcd/test_page.py", 3),
-    "docs/flags/flag-recipes.md": ("system/integration/test_flag_recipes.py", 24),
+    "docs/flags/flag-recipes.md": ("system/integration/test_flag_recipes.py", 27),
     "docs/settings/forms.md": ("app/forms/test_page.py", 13),
     "docs/flags/flagged-views.md": ("system/integration/test_recipes.py", 2),
     "docs/flags/named-lists.md": ("app/cli/test_pages.py", 4),

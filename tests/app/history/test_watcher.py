@@ -13,6 +13,7 @@ from dataclasses import replace
 import pytest
 from django.core.management import call_command
 from django.db import DatabaseError, connection
+from django.utils import translation
 
 from raft_config import Conditional, config
 from raft_config.cluster.operate.backup import take_backup
@@ -83,6 +84,16 @@ def test_listeners_in_the_writing_process_are_called_before_the_write_returns(si
             "origin": "python",
         }
     ]
+
+
+def test_listener_does_not_read_in_the_language_of_the_writer(update_raft_config):
+    def read(**_):
+        HEARD.append(config.LIMIT)
+
+    update_raft_config(SETTINGS={"LIMIT": Setting(10, on_change=read)})
+    with translation.override("de"):
+        config.LIMIT = Conditional(20, {"language is de": 30})
+        assert (HEARD, config.LIMIT) == ([20], 30)
 
 
 def test_first_change_of_a_process_is_announced(signals):

@@ -1,15 +1,20 @@
 """A visitor who cannot be looked up gets an error. One who lacks something skips its rules."""
 
+import json
 from decimal import InvalidOperation
 
 import pytest
 import requests
+from asgiref.sync import async_to_sync
 from django.contrib.auth.models import AnonymousUser, Group, User
+from django.core.exceptions import PermissionDenied, ValidationError
 from django.core.signing import SignatureExpired
-from django.db import OperationalError, connection
+from django.db import OperationalError, connection, transaction
 from django.http import HttpResponse
 from django.template import engines
 from django.test import RequestFactory
+from django.utils.functional import SimpleLazyObject
+from rest_framework.exceptions import AuthenticationFailed
 
 from raft_config import Conditional, Setting, compat, config
 from raft_config.exceptions import UnavailableError
@@ -146,6 +151,143 @@ def test_request_for_a_refused_host_has_no_site():
         assert page(Host="other.example") == "7"
 
 
+# -- an exclusion
+
+EXCLUDING = {"country is CU": 10, "language is en": 7}
+
+
+def country_and_plan(request):
+    return {"country": "CU", "plan": request.user.profile.plan}
+
+
+def test_exclusion_that_cannot_be_checked_lets_nobody_in(update_raft_config, caplog):
+    update_raft_config(CONTEXT=country_and_plan)
+    with price(EXCLUDING):
+        assert page(user=AnonymousUser()) == "10"
+        assert len(caplog.records) == 1
+        assert [page(), page("{% if config.PRICE == 7 %}{% endif %}")] == [503, 503]
+
+
+def test_task_async_code_and_explain_do_not_skip_an_exclusion_either(update_raft_config):
+    async def task():
+        return config.context(user=EVE).PRICE
+
+    update_raft_config(USER_CONTEXT=lambda user: {"country": user.profile.country})
+    with price(EXCLUDING):
+        for read in (async_to_sync(task), lambda: config.context(user=EVE).PRICE):
+            with pytest.raises(UnavailableError, match="may exclude this user") as raised:
+                read()
+            assert isinstance(raised.value.__cause__, AttributeError)
+        assert config.explain("PRICE", user=EVE).value == 10
+        assert config.context(user=EVE, country="CH").PRICE == 7
+
+
+@pytest.mark.parametrize(
+    "rules",
+    [
+        {"country is CU and plan is free": 10, "staff": 7},
+        {"country is CU and staff": 10, "plan is pro": 5, "staff": 7},
+        {"50 % of country": 10, "staff": 7},
+    ],
+)
+def test_exclusion_may_have_several_clauses_or_a_share(update_raft_config, rules):
+    update_raft_config(CONTEXT=country_and_plan)
+    with price(rules):
+        assert page() == 503
+
+
+@pytest.mark.parametrize(
+    ("rules", "expected"),
+    [
+        ({"staff": 7, "country is CU": 10, "authenticated": 5}, "7"),
+        ({"country is CU": 10, "superuser": 7}, "10"),
+        ({"country is CU": 10, "plan is pro": 7}, "10"),
+        ({"country is CU": 10, "user is eve": 10, "staff": 7}, "10"),
+        ({"country is CU and not staff": 10, "staff": 7}, "7"),
+        ({"country is CU": 12, "staff": 7}, "7"),
+        ({"superuser": 10, "plan is pro": 5, "staff": 7}, "7"),
+    ],
+)
+def test_exclusion_that_cannot_change_the_value_stops_no_page(update_raft_config, rules, expected):
+    update_raft_config(CONTEXT=country_and_plan)
+    with price(rules):
+        assert page() == expected
+
+
+@pytest.mark.parametrize("plan", [None, raising(AttributeError), raising(Group.DoesNotExist)])
+@pytest.mark.parametrize(
+    ("exclusion", "expected"),
+    [
+        ("plan is free", "7"),
+        ("100 % of plan", "7"),
+        ("plan is not pro and superuser", "7"),
+        ("plan is not pro", "10"),
+        ("not plan", "10"),
+        ("plan has no value", "10"),
+    ],
+)
+def test_exclusion_treats_a_lambda_without_a_profile_like_none(
+    update_raft_config, plan, exclusion, expected
+):
+    update_raft_config(CONTEXT=lambda _request: {"plan": plan})
+    with price({exclusion: 10, "staff": 7}):
+        assert page() == expected
+
+
+def test_error_page_of_a_service_does_not_say_that_the_user_has_none(update_raft_config):
+    calls = []
+
+    def in_arrears():
+        calls.append(1)
+        return json.loads("<html>502 Bad Gateway</html>")
+
+    update_raft_config(CONTEXT=lambda _request: {"in_arrears": in_arrears})
+    with price({"in_arrears": 10, "staff": 7}):
+        assert page() == 503
+    assert len(calls) == 1
+
+
+# -- a request that the site refuses
+
+
+@pytest.mark.parametrize("refusal", [AuthenticationFailed, PermissionDenied])
+def test_visitor_whose_token_is_refused_is_a_guest(update_raft_config, refusal):
+    async def view(_request):
+        return HttpResponse(config.PRICE)
+
+    update_raft_config(CONTEXT=lambda request: {"plan": request.user.last_name})
+    request = RequestFactory().get("/")
+    request.user = SimpleLazyObject(raising(refusal))
+    with price({"user is eve": 1, "group is vip": 2, "plan is pro": 3, "not authenticated": 7}):
+        assert page(user=request.user) == "7"
+        assert async_to_sync(settings_for_visitor(view))(request).text == "7"
+    with pytest.raises(refusal):  # for the view
+        _ = request.user.pk
+
+
+def test_user_who_cannot_be_loaded_is_not_a_guest():
+    with price({"not authenticated": 7}):
+        assert page(user=SimpleLazyObject(raising(OperationalError))) == 503
+
+
+@pytest.mark.parametrize("rule", ["group is vip", "orders is 1", "user is ada"])
+def test_visitor_is_looked_up_before_a_rollback_which_still_happens(db, update_raft_config, rule):
+    update_raft_config(USER_CONTEXT=lambda user: {"orders": user.groups.count()})
+    User.objects.create(username="ada").groups.create(name="vip")
+    ada = User.objects.only("pk").get()
+    with price({rule: 7}), transaction.atomic():
+        Group.objects.create(name="rolled back")
+        transaction.set_rollback(True)  # as DRF does for each 4xx
+        assert page(user=ada) == "7"
+    assert Group.objects.count() == 1
+
+
+def test_other_misuse_of_a_transaction_is_an_outage(update_raft_config):
+    update_raft_config(CONTEXT=raising(transaction.TransactionManagementError))
+    with price({"plan is pro": 7}):
+        assert page() == 503
+
+
 # -- the first rule
 
 
@@ -175,3 +317,24 @@ def test_rule_that_exists_can_still_be_edited(transactional_db, update_raft_conf
     update_raft_config(CONTEXT=raising(NotInGeoDatabaseError()))
     config.PRICE = Conditional(11, {"country is DE": 7})
     assert config.base_value("PRICE") == 11
+
+
+@pytest.mark.parametrize("name", ["site", "group", "node"])
+@pytest.mark.parametrize("key", ["CONTEXT", "USER_CONTEXT"])
+def test_first_rule_on_a_built_in_name_that_the_project_uses_is_refused(
+    transactional_db, update_raft_config, key, name
+):
+    update_raft_config({key: lambda _subject: {name: None}})
+    with pytest.raises(ValidationError, match=f"{name} uses the built-in attribute.+rename"):
+        config.PRICE = Conditional(11, {f"{name} is north": 7})
+    assert config.base_value("PRICE") == 10
+
+
+def test_other_rules_are_stored_although_the_project_uses_built_in_names(
+    transactional_db, update_raft_config
+):
+    config.PRICE = Conditional(10, {"group is vip": 7})
+    update_raft_config(CONTEXT=lambda _request: dict.fromkeys(["group", "site", "user", "staff"]))
+    config.PRICE = 11
+    config.PRICE = Conditional(12, {"group is beta": 7, "user is ada": 6, "staff": 5})
+    assert page() == "5"

@@ -6,6 +6,7 @@ from django.contrib.auth.models import AnonymousUser, User
 from django.http import HttpResponse
 from django.template import engines
 from django.test import RequestFactory
+from django.utils import translation
 from openfeature.evaluation_context import EvaluationContext
 
 from raft_config import Conditional, Setting, compat, config
@@ -120,6 +121,89 @@ def test_user_who_is_only_named_lacks_the_attributes_of_user_context(update_raft
     update_raft_config(CONTEXT=None, USER_CONTEXT=lambda user: {"plan": user.last_name})
     with price({"plan is not free": 7}), pytest.raises(UnavailableError, match="plan=…"):
         _ = config.context(user="bob").PRICE
+
+
+# -- WITHOUT_REQUEST
+
+
+@pytest.mark.parametrize(("clinic", "expected"), [(None, 5), ("north", 7), (lambda: "north", 7)])
+def test_task_has_the_attributes_that_stand_in_for_context(update_raft_config, clinic, expected):
+    async def task():
+        return config.context(user=ADA).PRICE
+
+    update_raft_config(WITHOUT_REQUEST={"Clinic": clinic})
+    with price({"clinic is north": 7, "clinic is not south": 5}):
+        assert expected == config.context(user=ADA).PRICE
+        assert config.context(user="ada").all()["PRICE"] == expected
+        assert async_to_sync(task)() == expected
+        assert config.explain("PRICE", user=ADA).value == expected
+        assert RaftConfigProvider().resolve_integer_details("PRICE", 0).value == expected
+        assert config.context(user=ADA, clinic="south").PRICE == 10
+        assert config.PRICE == 10  # there is no visitor
+
+
+def test_attribute_that_is_not_listed_is_still_needed(update_raft_config):
+    update_raft_config(WITHOUT_REQUEST={"clinic": None})
+    with price({"clinic is north": 5, "plan is not free": 7}):
+        with pytest.raises(UnavailableError, match=r"Pass plan=…, or.+WITHOUT_REQUEST") as raised:
+            _ = config.context(user=BOB).PRICE
+        assert "None" not in str(raised.value)  # pasted, it would give bob the wrong price
+
+
+def test_request_never_gets_the_attributes_that_stand_in(update_raft_config):
+    def view(request):
+        evaluated = RaftConfigProvider().resolve_integer_details("PRICE", 0)
+        return config.PRICE, own_price(request), config.context(request).PRICE, evaluated.value
+
+    update_raft_config(WITHOUT_REQUEST={"clinic": "south", "batch": True})
+    with price({"batch": 1, "clinic is north": 7}):
+        assert respond(view).text == "(7, 7, 7, 7)"
+
+
+def test_user_context_replaces_an_attribute_that_stands_in(update_raft_config):
+    update_raft_config(
+        USER_CONTEXT=lambda user: {"plan": user.last_name}, WITHOUT_REQUEST={"plan": None}
+    )
+    with price({"plan is not free": 7}):
+        assert config.context(user=BOB).PRICE == 10
+        with pytest.raises(UnavailableError, match="plan=…"):
+            _ = config.context(user="bob").PRICE
+
+
+def test_prerequisite_has_the_attributes_that_stand_in(update_raft_config):
+    update_raft_config(
+        USER_CONTEXT=lambda _user: {"can_pay": config.CAN_PAY}, WITHOUT_REQUEST={"clinic": "north"}
+    )
+    can_pay = Conditional(False, {"clinic is north": True})
+    with price({"can_pay": 7}), override_config(CAN_PAY=can_pay):
+        assert config.context(user=ADA).PRICE == 7
+
+
+# -- no visitor
+
+
+@pytest.mark.parametrize(
+    ("rules", "expected"),
+    [
+        ({"language is de": 7}, [7, 7, 10]),
+        ({"language is not de": 7}, [10, 10, 7]),
+        ({"staff": 5, "plan is not free": 6, "language is de": 7}, [7, 7, 10]),
+        ({"language is de-ch": 10, "language is de": 7}, [7, 10, 10]),
+        ({"language is de and not staff": 7}, [10, 10, 10]),
+        ({"language is de and 99 %": 7}, [10, 10, 10]),
+        ({"not staff": 10, "language is de": 7}, [10, 10, 10]),
+        ({"clinic is north": 10, "language is de": 7}, [10, 10, 10]),
+    ],
+)
+def test_plain_read_follows_the_language_unless_it_takes_a_visitor_to_tell(rules, expected):
+    def read_in(language):
+        with translation.override(language):
+            assert config.explain("PRICE").value == config.PRICE
+            assert config.base_value("PRICE") == 10
+            return config.PRICE
+
+    with price(rules):
+        assert [read_in(language) for language in ("de", "de-ch", "fr")] == expected
 
 
 # -- the user of the request

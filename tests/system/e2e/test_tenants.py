@@ -182,6 +182,8 @@ def test_tenants_share_the_tables_and_have_their_own_values(site):
     add_tenant(site, "florist")
     site.python(VALUE_OF_TENANT)
     assert visit(site, "bakery", "florist", "bakery") == [50, 20, 50]
+    task = 'from raft_config import config; print(config.context(tenant="bakery").MAX_ITEMS)'
+    assert site.python(task).split()[-1] == "50"
 
     async_pages = """
 from django.contrib.auth.models import User

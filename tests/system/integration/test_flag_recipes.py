@@ -216,11 +216,23 @@ def test_nobody_changes_sides_at_the_login_and_the_guard_counts_them(follow):
     assert rollouts.status("NEW_CHECKOUT").tally.new.requests == 2 * sum(before)
 
 
-def test_flags_follow_the_clock_of_the_site(follow, client):
+@pytest.mark.parametrize("recipe", [DEVICE, LINK], ids=["device", "link"])
+def test_task_needs_only_the_line_of_its_recipe(follow, update_raft_config, recipe):
+    follow(CONTEXT + recipe + WHO)
+    User.objects.create(username="ada")
+    assert users_with("NEW_CHECKOUT") == set()
+    assert list(sys.modules["shop.reports"].users_with("NEW_CHECKOUT")) == []
+    update_raft_config(WITHOUT_REQUEST={})
+    with pytest.raises(UnavailableError, match="WITHOUT_REQUEST"):
+        users_with("NEW_CHECKOUT")
+
+
+def test_pages_and_tasks_follow_the_clock_of_the_site(follow, client):
     def hours_with(name, day):
         hours = []
         for hour in range(24):
             with time_machine.travel(day.replace(hour=hour).timestamp(), tick=False):
+                assert config.context(user=User(username="ada"))[name] == has(client, name)
                 if has(client, name):
                     hours.append(hour)
         return hours
