@@ -128,7 +128,7 @@ def request_rows(
             index=index,
             author=author_of(note, expected=expected),
             steps=[
-                proposed_step(name, request.texts[name], index)
+                proposed_step(name, request.shown_texts[name], index)
                 for name in names
                 if name in request.texts
             ],
@@ -226,7 +226,7 @@ def scheduled_rows(stored: Mapping[str, Value], user: Any) -> list[ChangeRow]:
         texts = dict(firing.texts)
         for name in firing.waiting:
             old_text, _new_text = texts[name]
-            texts[name] = (old_text, row.values[name])
+            texts[name] = (old_text, firing.new_texts[name])
         kind: RowKind
         if firing.is_end:
             is_in_force = any(state.index_of(name) == row.schedule_id for name in names)

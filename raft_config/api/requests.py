@@ -88,7 +88,7 @@ def _row(user: Any, request: ChangeRequest, outdated: str, present: Present) -> 
     if is_current:
         effects = requests.effects_of_request(request, user, present=present)
         consequences = [consequence.as_data() for consequence in effects.consequences]
-    values = {name: text for name, text in request.texts.items() if name in names}
+    values = {name: text for name, text in request.shown_texts.items() if name in names}
     switch = {name: off for name, off in request.switch.items() if name in names}
     return {
         "number": request.number,

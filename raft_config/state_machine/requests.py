@@ -20,6 +20,7 @@ from typing import Any, Final
 from .._time import utc_datetime_at
 from ..exceptions import InvalidCommandError, UnknownCommandError
 from .commands import CancelSchedule, Command, decode_command
+from .kept_rules import without_copied_rules
 from .state import REQUEST, Answer, Changes, Note, Record, Scheduled, decode_values, note_from
 from .string_enum import RequestStatus
 
@@ -117,7 +118,16 @@ class ChangeRequest:
     @property
     def decoded_values(self) -> dict[str, Any]:
         """The values by name, as `history.decode` returns them. A secret is masked."""
-        return decode_values(self.texts)
+        return decode_values(self.shown_texts)
+
+    @property
+    def shown_texts(self) -> Mapping[str, str | None]:
+        """Internal: `texts`, but a scheduled plain value lacks its copy of the rules."""
+        command = self.command
+        is_scheduled = command.apply_at if isinstance(command, Command) else not command.keeps
+        if not is_scheduled:
+            return self.texts
+        return {name: without_copied_rules(text) for name, text in self.texts.items()}
 
     def filed(self) -> Changes:
         values = {**self.texts, REQUEST: self.encoded_command}

@@ -58,6 +58,11 @@ def is_end(stored: Scheduled) -> bool:
     return bool(stored.end_of) and isinstance(read_scheduled(stored), TemporaryEnd)
 
 
+def is_planned(stored: Scheduled) -> bool:
+    """Whether the row is a `PlannedChange`."""
+    return not (stored.end_of or stored.is_request or stored.note.origin == Origin.PART)
+
+
 def is_request(stored: Scheduled) -> bool:
     """Whether the row is a request for approval. This does not decode it."""
     return stored.is_request

@@ -242,7 +242,7 @@ class Summary:
         params = {"user": request.note.user}
         text = _("%(user)s requests a change")
         if details.name in request.texts and not isinstance(request.command, CancelSchedule):
-            wanted = state_in(details.name, request.texts[details.name])
+            wanted = state_in(details.name, request.shown_texts[details.name])
             if wanted.conditional is None:
                 text = _("%(user)s requests %(value)s")
                 params["value"] = BRIEF.quoted(wanted, beside=details.state)

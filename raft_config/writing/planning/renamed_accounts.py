@@ -16,6 +16,7 @@ from typing import Any, Final
 from ...conf import get_config
 from ...exceptions import ConflictError, SchemaError
 from ...history.comments import RENAMED
+from ...history.scheduled_values import with_rules
 from ...live.cache import latest
 from ...live.segment_uses import uses_in
 from ...node.node import get_node
@@ -107,7 +108,7 @@ class Rename:
 
         In a list that is also compared with another attribute, a new item could let others in.
         """
-        uses = uses_in(state.texts())
+        uses = uses_in(with_rules(state).texts())
         compared = {use.segment for use in uses if use.attribute == self.attribute}
         compared_otherwise = {use.segment for use in uses if use.attribute != self.attribute}
         return compared - compared_otherwise

@@ -24,7 +24,9 @@ from raft_config.storage import database
 from ...support.peers import SECRETS, URLS, Clock, Peers, elect, eventually, make_node
 from .helpers import statements
 
-COMMANDS = [encode_command(FireSchedule.of(schedule_id, 10.0)) for schedule_id in (3, 4, 5)]
+COMMANDS = [
+    encode_command(FireSchedule.of(schedule_id, 10.0, merges=True)) for schedule_id in (3, 4, 5)
+]
 
 
 class Pending(list):

@@ -232,7 +232,7 @@ PLANTED = {
         ("temporary", "requested", "approve"),
     ),
     "a switch-off keeps a temporary value": (
-        ("raft_config.node.upkeep.ends_while_off", lambda *_: ()),
+        ("raft_config.node.due_changes.ends_while_off", lambda *_: ()),
         ("temporary", "renamed", "switch"),
     ),
     "the timeline leaves out the second plan": (
