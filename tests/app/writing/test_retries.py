@@ -541,6 +541,7 @@ WRITES_OF_RATES = {
     "value": lambda rates: config.set("RATES", {"today": rates}, **WHO),
     "scheduled": lambda rates: config.set("RATES", rates, apply_at=SOON, **WHO),
     "rules": lambda rates: config.set("RATES", Conditional({}, {"staff": rates}), **WHO),
+    "one rule": lambda rates: config.set_rule("RATES", "staff", rates, **WHO),
 }
 
 

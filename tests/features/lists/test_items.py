@@ -322,6 +322,15 @@ def test_argument_has_no_remark(item):
     assert config.context(org=item).CHAT is False
 
 
+def test_argument_of_set_has_no_remark_either(deploy):
+    deploy(STORES=Setting([], type=list[str]))
+    run("set", "STORES=Store #1", "--when", "staff", "Store #2")
+    run("set-rule", "STORES", "org is mill", "Store #3", "--place=last")
+    assert config.STORES == ["Store #1"]
+    assert config.context(staff=True, org=None).STORES == ["Store #2"]
+    assert config.context(org="mill").STORES == ["Store #3"]
+
+
 def test_piped_line_still_has_a_remark(monkeypatch):
     monkeypatch.setattr("sys.stdin", Stdin("spam.example #bad\n"))
     assert "“#bad” looks like a remark" in run("add", "BETA", "-").error
