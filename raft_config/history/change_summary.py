@@ -31,6 +31,7 @@ from ..schema.differences import NEW, OLD, SAME, Part, Splitter, difference, sho
 from ..schema.formatting import count_remark, counted
 from ..schema.list_changes import ListChange
 from ..schema.list_phrases import few_items
+from ..schema.list_text import ListText
 from ..schema.sameness import is_same
 from .comparison import (
     MAX_SHORT,
@@ -408,10 +409,16 @@ class _Summarizer:
     def _write_items(self, setting: Setting[Any], items: Sequence[Any]) -> str:
         written = self.style.write(setting, items)
         texts = [str(item) for item in items]
-        are_bare = written == ", ".join(texts)  # not masked, quoted, labelled or written as JSON
-        if are_bare and self.style.quotes_words:
-            return ", ".join(map(quoted_if_word, texts))
-        return written
+        if written.replace('"', "") != ", ".join(texts).replace('"', ""):
+            return written  # masked, labelled or written as JSON
+        # `written` quotes several items, but not a single one, and a sentence may have both.
+        typed = ListText(setting.items).write_each(items)
+        if not self.style.quotes_words:
+            return ", ".join(typed)
+        return ", ".join(
+            quoted_if_word(text) if text == as_typed else _("“%s”") % text
+            for text, as_typed in zip(texts, typed, strict=True)
+        )
 
     def _format_difference(self, old: str, new: str, split: Splitter = words_in) -> str:
         if parts := _long_difference(old, new, split):

@@ -97,7 +97,7 @@ def quoted_if_word(name: str) -> str:
     Ids, addresses and domains cannot, so they need no quotes.
     """
     is_id = re.search(r"[\d@.]", name) and not re.search(r"[\s,]", name)
-    return quoted_operand(name) if is_id else _("“%s”") % name
+    return name if is_id and quoted_operand(name) == name else _("“%s”") % name
 
 
 def _name_in_sentence(name: str) -> str:

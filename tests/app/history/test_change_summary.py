@@ -211,13 +211,16 @@ def test_text_that_reads_like_a_flag_is_named_too():
     assert summarize("NOTE", before, after).endswith("(rule value: on)")
 
 
-def test_item_with_a_comma_is_quoted_as_it_is_typed(update_raft_config):
+def test_added_and_removed_items_have_the_same_quotes(update_raft_config):
     setting = Setting(["Bern"])
     update_raft_config(SETTINGS={"STOPS": setting})
     others = USERS.split(", ")
     old = setting.encode([*others, "Bern"])
     new = setting.encode([*others, "Basel", "Gießen, Bahnhof"])
-    assert summarize("STOPS", old, new) == 'Added "Basel", "Gießen, Bahnhof"; removed “Bern”'
+    assert summarize("STOPS", old, new) == "Added “Basel”, “Gießen, Bahnhof”; removed “Bern”"
+    assert "<ins>Basel, &quot;Gießen, Bahnhof&quot;</ins>" in summarize(
+        "STOPS", old, new, HtmlStyle()
+    )
 
 
 def test_language_is_not_read_as_a_word_of_the_sentence():

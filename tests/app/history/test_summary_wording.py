@@ -96,8 +96,8 @@ def test_items_are_named_if_only_one_of_the_lists_is_long():
     tags = [f"season{number}" for number in range(4)]
     short = TAGS.encode(tags)
     long = TAGS.encode([*tags, "recommendations", "bestsellers"])
-    assert summarize("TAGS", short, long) == 'Added "recommendations", "bestsellers"'
-    assert summarize("TAGS", long, short) == 'Removed "recommendations", "bestsellers"'
+    assert summarize("TAGS", short, long) == "Added “recommendations”, “bestsellers”"
+    assert summarize("TAGS", long, short) == "Removed “recommendations”, “bestsellers”"
 
 
 def test_style_can_leave_defaults_unmarked():
