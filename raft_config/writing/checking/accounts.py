@@ -12,8 +12,8 @@ from contextlib import suppress
 from typing import Any, Final
 
 from django.apps import apps
-from django.core.exceptions import ValidationError
-from django.db.models import QuerySet
+from django.core.exceptions import FieldError, ValidationError
+from django.db.models import Q, QuerySet
 
 from ...live.attributes import user_model
 from ...live.visible_accounts import accounts_for
@@ -22,6 +22,7 @@ MAX_GROUPS: Final = 1000
 """With more groups, the admin has no menu of them, and their names are typed."""
 MAX_GUESSED_LENGTH: Final = 60
 """Each character of a name adds about 80 possible typos to look up."""
+MAX_FOUND_BY_ADDRESS: Final = 20
 _NAMES_PER_QUERY: Final = 500
 _MAX_LOOKED_UP: Final = 1000
 """Up to this many names are always looked up by the index."""
@@ -73,6 +74,26 @@ def _look_up(all_names: QuerySet[Any, Any], field: str, wanted: Sequence[str]) -
         with suppress(ValidationError, ValueError):  # the username field is not a text field
             found += all_names.filter(**{f"{field}__in": batch})
     return found
+
+
+def names_by_address(addresses: Sequence[str], reader: Any = None) -> dict[str, list[str]]:
+    """The names of the users who have each mail address. This may read the whole table."""
+    accounts = accounts_for(reader)
+    field = user_model().get_email_field_name()
+    has_address = Q(pk__in=[])
+    for address in addresses:
+        has_address |= Q(**{f"{field}__iexact": address})
+    found = set()  # an account may be in several lists
+    for users in accounts.lists:
+        # FieldError: the project's users have no address.
+        with accounts.tolerating_failure(), suppress(FieldError):
+            for user in users.filter(has_address)[:MAX_FOUND_BY_ADDRESS]:
+                if user.get_username() and accounts.may_open(user):
+                    found.add((str(user.get_username()), getattr(user, field).casefold()))
+    return {
+        address: sorted(name for name, own_address in found if own_address == address.casefold())
+        for address in addresses
+    }
 
 
 def intended_name(kind: str, typed: str, reader: Any = None) -> str:
