@@ -32,6 +32,7 @@ from ..writing.building.command_builder import Author, username_of
 from ..writing.forecasting.consequences import ConsequenceKind, Effects, muted_warnings
 from ..writing.planning.undo import can_undo
 from ..writing.sending.delivery import catch_up_to_plan
+from .approvers import who_can_approve
 from .base import PageAdmin
 from .change_preview import EffectsInWords, without_repetitions
 from .csrf import is_confirmation
@@ -64,6 +65,8 @@ class ReviewRequirements(NamedTuple):
     needing_approval: Sequence[str]
     """The labels of the settings that need an approval as well."""
     may_skip: bool
+    approver: str
+    """Who can approve the change, if that is not obvious."""
 
 
 class SavingView:
@@ -122,7 +125,7 @@ class SavingView:
             return None
         waiting = gate.needing_approval(names)
         may_skip = bool(waiting) and permissions.may_skip_approval(self.request.user)
-        return ReviewRequirements(list(map(label_of, waiting)), may_skip)
+        return ReviewRequirements(list(map(label_of, waiting)), may_skip, who_can_approve(names))
 
     def validate_reason(self, names: Sequence[str]) -> bool:
         """Whether the form has a comment or needs none. If one is missing, add an error."""

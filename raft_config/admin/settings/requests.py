@@ -24,6 +24,7 @@ from ...writing.forecasting.change_effects import effects_of
 from ...writing.forecasting.consequences import ConsequenceKind, Effects
 from ...writing.forecasting.differences import Difference
 from ...writing.forecasting.trial import Present
+from ..approvers import who_can_approve
 from ..base import PageAdmin
 from ..bylines import author_of, sentences_of_request
 from ..changes import RequestRow, request_rows
@@ -181,6 +182,7 @@ class RequestPage(SavingView):
             deadline=with_zone(change_request.deadline),
             outdated=outdated,
             is_own=is_author(user, change_request),
+            approver=who_can_approve(self.names),
             may_approve=requests.may_approve(user, change_request),
         )
 
