@@ -73,7 +73,11 @@ class EditorForm(WhenForm):
             self._add(name, settings[name])
         for name in self.conflicting.keys() & self.seen.keys():
             self.fields[CHOICE + name] = forms.ChoiceField(
-                choices=[(THEIRS, _("Theirs")), (MINE, _("Yours")), (BOTH, _("Keep both"))],
+                choices=[
+                    (THEIRS, _("Saved meanwhile")),
+                    (MINE, _("Yours")),
+                    (BOTH, _("Keep both")),
+                ],
                 widget=forms.RadioSelect,
                 error_messages={"required": _("Choose which value to keep.")},
             )
@@ -144,7 +148,7 @@ class EditorForm(WhenForm):
             self.merged[name] = value
             return
         field = cast("forms.ChoiceField", self.fields[CHOICE + name])
-        field.choices = [(THEIRS, _("Theirs")), (MINE, _("Yours"))]
+        field.choices = [(THEIRS, _("Saved meanwhile")), (MINE, _("Yours"))]
         if CHOICE + name in self.errors or self.cleaned_data.get(CHOICE + name) == BOTH:
             self.errors.pop(CHOICE + name, None)
             self.add_error(CHOICE + name, _("Choose one of the two."))

@@ -21,9 +21,16 @@ def test_conflict_shows_base_theirs_and_yours(editor, elsewhere):
     page = editor.post(ORDERS, changed(data, LIMIT="30"), status=409)
     text = text_of(page)
     assert "LIMIT was changed in the meantime. Choose which value to keep." in text
-    assert "Before 20 Theirs 77 bob" in text
+    assert "Before 20 Saved meanwhile 77 bob" in text
     assert "Yours 30" in text
     assert config.LIMIT == 77
+
+
+def test_own_earlier_save_is_not_called_somebody_elses(editor):
+    data = editor.form(ORDERS)
+    editor.send(ORDERS, LIMIT="77")
+    page = editor.post(ORDERS, changed(data, LIMIT="30"), status=409)
+    assert "Saved meanwhile 77 admin" in text_of(page)
 
 
 def test_conflict_shows_why_the_colleague_has_changed_it(editor):
@@ -70,7 +77,7 @@ def test_someone_changing_it_once_more_is_another_conflict(editor, elsewhere):
     page = editor.post(LOOK, changed(data, SITE_NAME="Dairy", NOTE="mine"), status=409)
     elsewhere(SITE_NAME="Butcher")
     page = editor.send_again(page, 409, choice__SITE_NAME="mine", choice__NOTE="theirs")
-    assert "Before Bakery Theirs Butcher" in text_of(page)
+    assert "Before Bakery Saved meanwhile Butcher" in text_of(page)
     assert read_form(page.content.decode())["choice-NOTE"] == "theirs"
     editor.send_again(page, choice__SITE_NAME="mine")
     assert (config.SITE_NAME, config.NOTE) == ("Dairy", "theirs")
@@ -81,7 +88,7 @@ def test_reset_conflicts_with_a_change_and_with_a_reset(editor, elsewhere):
     data = changed(editor.form(ORDERS), reset__LIMIT="on", reset__OPEN="on")
     elsewhere(LIMIT=21, reset=["OPEN"])
     page = editor.post(ORDERS, data, status=409)
-    assert "LIMIT Before 20 Theirs 21 bob" in text_of(page)
+    assert "LIMIT Before 20 Saved meanwhile 21 bob" in text_of(page)
     assert "Yours 10 (default)" in text_of(page)
     editor.send_again(page, choice__LIMIT="mine", choice__OPEN="mine")
     assert (config.LIMIT, config.OPEN) == (10, True)
@@ -91,7 +98,7 @@ def test_preview_finds_the_conflict_already(editor, elsewhere):
     data = editor.form(ORDERS)
     elsewhere(LIMIT=77)
     page = editor.post(ORDERS, changed(data, LIMIT="30", _preview="x"), status=409)
-    assert "Theirs 77" in text_of(page)
+    assert "Saved meanwhile 77" in text_of(page)
 
 
 @pytest.mark.slow

@@ -84,7 +84,7 @@ def test_conflict_page_shows_whom_the_colleague_has_removed(editor):
     form = editor.form(page("BETA"))
     config.remove_items("BETA", "ben")
     conflict = editor.post(page("BETA"), changed(form, value__BETA="ann\nben\ncyd"), 409)
-    assert "Theirs ann Removed: ben." in text_of(conflict)
+    assert "Saved meanwhile ann Removed: ben." in text_of(conflict)
 
 
 def test_conflict_page_names_no_item_of_a_secret(deploy, editor):

@@ -178,7 +178,7 @@ def test_history_counts_the_names_that_do_not_fit(editor):
     config.BETA = NAMES
     config.BETA = NAMES[::-1]
     text = html.unescape(editor.text(HISTORY))
-    assert f'Added "{NAMES[0]}", "{NAMES[1]}", "{NAMES[2]}", … (40 in all)' in text
+    assert f"Added {NAMES[0]}, {NAMES[1]}, {NAMES[2]}, … (40 in all)" in text
     assert "BETA Changed only the order" in text
 
 
@@ -317,7 +317,7 @@ def conflict(editor, their_change, mine=(*NAMES, NEW), **fields):
 def test_both_applies_my_additions_and_removals_to_their_list(editor):
     theirs = ["other@example.org", *NAMES[1:]]
     response = conflict(editor, lambda: config.set("BETA", theirs), mine=SWAPPED)
-    assert "Before 40 items Theirs 40 items Added: other@example.org" in text_of(response)
+    assert "Before 40 items Saved meanwhile 40 items Added: other@example.org" in text_of(response)
     assert set(names_in(text_of(response))) == {theirs[0], NAMES[0], NAMES[-1], NEW}
     assert config["BETA"] == theirs
     editor.send_again(response, choice__BETA="both")

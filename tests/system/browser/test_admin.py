@@ -83,7 +83,7 @@ def test_choosing_theirs_keeps_it(person):
     ada.type(BANNER=fresh("Mine"))
     bob.save("name=BANNER", BANNER=theirs)
     ada.press("Save")
-    ada.page.get_by_label("Theirs").check()
+    ada.page.get_by_label("Saved meanwhile").check()
     ada.press("Save what I chose")
     assert "Nothing was changed." in ada.text()
     ada.edit("name=BANNER")
