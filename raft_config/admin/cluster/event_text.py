@@ -29,6 +29,7 @@ SENTENCES: Final = {
     "election": gettext_lazy("Node %(subject)s campaigned in term %(term)d."),
     "leader": gettext_lazy("Node %(subject)s leads term %(term)d."),
     "no leader": gettext_lazy("The leader was lost in term %(term)d."),
+    "transfer": gettext_lazy("The leader asked node %(subject)s to take over in term %(term)d."),
     "members": gettext_lazy("The members are: %(detail)s."),
     "snapshot": gettext_lazy("A snapshot was taken, through index %(detail)s."),
     "restored": gettext_lazy("A snapshot was received and restored, through index %(detail)s."),
@@ -75,14 +76,16 @@ class ShownEvent:
 
 def shown_event(event: Event) -> ShownEvent:
     """Describe the event, even if this release does not know its kind."""
-    sentence = str(SENTENCES.get(event.kind, "%(detail)s"))
+    # During a transfer there is no leader either, but the event names the next one.
+    kind = "transfer" if event.kind == "no leader" and event.subject else event.kind
+    sentence = str(SENTENCES.get(kind, "%(detail)s"))
     facts = {
         "subject": event.subject or _("somebody unknown"),
         "term": event.term,
         "detail": str(REASONS.get(event.detail, event.detail)) if event.detail else "",
     }
     text = (sentence % facts).strip()
-    return ShownEvent(moment(event.at), text, event.user, event.kind in SERIOUS)
+    return ShownEvent(moment(event.at), text, event.user, kind in SERIOUS)
 
 
 @dataclass(frozen=True, slots=True)

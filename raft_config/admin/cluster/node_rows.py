@@ -27,7 +27,7 @@ class ShownNode:
     role: str
     condition: str
     notes: tuple[str, ...]
-    """The last contact and the release, where they differ from those of the other nodes."""
+    """What else sets the node apart, such as a drain or another release."""
     advice: str
     """Whether it is safe to stop the node."""
 
@@ -44,7 +44,7 @@ def _row(overview: ClusterOverview, marker: NodeMarker) -> ShownNode:
     else:  # the diagram shows the trouble in place of the role
         role = _("voter") if seen.member.is_voter else _("learner")
         condition = marker.role
-    notes = (_last_contact(overview, seen), _release(overview, seen))
+    notes = (_why_it_will_not_lead(seen), _last_contact(overview, seen), _release(overview, seen))
     return ShownNode(
         marker=marker,
         role=role,
@@ -52,6 +52,12 @@ def _row(overview: ClusterOverview, marker: NodeMarker) -> ShownNode:
         notes=tuple(note for note in notes if note),
         advice=whether_to_stop(overview, seen),
     )
+
+
+def _why_it_will_not_lead(seen: MemberOverview) -> str:
+    if seen.facts and seen.facts.drained:
+        return _("drained")
+    return _("not at its own URL") if seen.declines_to_lead else ""
 
 
 def _last_contact(overview: ClusterOverview, seen: MemberOverview) -> str:

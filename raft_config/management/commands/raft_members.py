@@ -67,9 +67,12 @@ def show(terminal: Terminal) -> Exit:
     """List the members that this node knows, with the state that each one reports."""
     node = get_node()
     answers = query_all(node)
-    members = [
-        _member(member, answers[member.node_id]) for member in node.state.configuration.members
-    ]
+    state = node.state
+    configuration = state.configuration
+    if node.is_removed(state):
+        terminal.notify(_("This node was removed. These are the other members that it last knew."))
+        configuration = configuration.without_member(node.node_id)
+    members = [_member(member, answers[member.node_id]) for member in configuration.members]
     lines = [ROW.format("member", "kind", "role", "stored", "applied", "release", "address")]
     lines += [_row(member) for member in members]
     return terminal.answer({"members": members}, lines)

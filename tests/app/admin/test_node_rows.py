@@ -66,3 +66,8 @@ def test_learner_that_is_down_is_still_called_a_learner(one_of_three):
     found = composed(c=DOWN)
     learner = replace(found.nodes[2], member=replace(found.nodes[2].member, is_voter=False))
     assert rows_of(replace(found, nodes=(*found.nodes[:2], learner)))[2][0] == "learner"
+
+
+def test_row_says_why_a_node_will_not_lead(one_of_three):
+    rows = rows_of(composed(b=said("b", drained=True), c=said("c", may_lead=False)))
+    assert [row[2:] for row in rows] == [(), ("drained",), ("not at its own URL",)]

@@ -15,6 +15,7 @@ from kombu import Queue
 from raft_config import tasks
 from raft_config.background.driver import drive
 from raft_config.cluster.operate import leadership
+from raft_config.core.effects import Removed
 from raft_config.core.events import Drain
 from raft_config.management.cli.operator_command import confirm_by_typing
 
@@ -54,6 +55,11 @@ def test_members_are_listed_as_each_tells_of_itself(leader, peers):
     found = members("list", "--json").json["members"]
     assert [member["answers"] for member in found] == [True, True, False]
     assert "down" in found[2]["problem"]
+
+
+def test_removed_node_does_not_list_itself(node):
+    node.journal.note_effect(Removed(by="b"), "a", 1)
+    assert [member["node_id"] for member in members("--json").json["members"]] == ["b", "c"]
 
 
 def test_learner_is_added_and_promoted(leader, peers):
