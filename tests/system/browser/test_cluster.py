@@ -28,6 +28,7 @@ BROKEN_WORDS = """Array.from(document.querySelectorAll(".raft-nodes tbody th .ra
         return child.nodeType === Node.TEXT_NODE && range.getClientRects().length > 1;
     }).map(child => child.data)"""
 """Parts of a URL that go on in the next line."""
+FILTER = "element => getComputedStyle(element).filter"
 OPEN_DETAILS = "document.querySelectorAll('details').forEach(details => { details.open = true; })"
 WITHOUT_JAVASCRIPT = pytest.mark.parametrize("javascript", [True, False], ids=["js", "no-js"])
 
@@ -294,8 +295,16 @@ def test_last_node_that_is_up_still_shows_what_it_knows(whole, operator):
 def test_page_says_that_it_is_old_when_its_node_is_gone(whole, operator):
     ada = operator("b")
     ada.page.get_by_text("Refreshes itself every 3 seconds.").wait_for()
+    table = ada.page.locator("#raft-nodes-now")
+    table.get_by_text("Yes", exact=True).first.wait_for()
     whole.kill("b")
-    ada.page.get_by_text("The site does not answer: what you see is old.").wait_for()
+    ada.page.locator(".raft-live-bar", has_text="what you see is old.").wait_for()
+    assert "Yes" not in table.inner_text()
+    assert ada.page.locator("#raft-live").evaluate(FILTER) == "grayscale(1)"
+
+    whole.start_one("b", processes.WEB)
+    ada.page.get_by_text("Refreshes itself every 3 seconds.").wait_for()
+    assert ada.page.locator("#raft-live").evaluate(FILTER) == "none"
 
 
 def test_every_page_of_a_follower_says_that_a_node_is_down(whole, operator):

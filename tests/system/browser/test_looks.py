@@ -116,6 +116,11 @@ def test_message_and_saved_row_are_both_in_view_after_a_save(site, chromium, sch
     for seen in (".raft-undo", "#row-GOODS_SHOWN a"):
         element = ada.page.locator(seen).first.element_handle()
         ada.page.wait_for_function(IS_UNCOVERED, arg=element)
+    if site.part == "html":  # a theme may have no background colour that we know, so we blur
+        messages = ada.page.locator(".raft-messages")
+        before = messages.screenshot()
+        ada.page.evaluate("document.getElementById('raft-list').style.filter = 'invert(1)'")
+        assert messages.screenshot() == before, "rows show between the messages"
     ada.page.evaluate("document.body.classList.add('fixed-header')")  # Jazzmin's navbar_fixed
     ada.page.wait_for_function(IS_UNCOVERED, arg=ada.page.locator(".raft-undo").element_handle())
     ada.close()

@@ -187,3 +187,25 @@ def test_conflict_about_a_setting_with_a_label_passes_axe(ada, declare, axe):
     config.RATE = 3.0
     ada.press("Save")
     assert axe(ada, ".raft-conflict") == []
+
+
+def test_headline_and_buttons_follow_a_rollout_while_a_comment_is_typed(visit):
+    rollouts.start("LIMIT", 5, [("10 %", "1d"), ("50 %", "1d")])
+    ada = visit()
+    ada.edit("name=LIMIT")
+    ada.page.fill("#act_comment", "Looks fine")
+    rollouts.pause("LIMIT")
+    ada.page.get_by_role("button", name="Continue").wait_for()
+    ada.press("Continue")
+    assert "Running. Step 1 of 2" in ada.text()
+
+    ada.page.fill("#act_comment", "Not so sure")
+    rollouts.take_back("LIMIT")
+    ada.page.locator("#raft-overview", has_text="Taken back").wait_for()
+    assert ada.page.locator("button[name=action]").count() == 0
+    assert "Running" not in ada.text()
+    assert ada.page.input_value("#act_comment") == "Not so sure"
+
+    with ada.page.expect_event("load"):
+        ada.page.fill("#act_comment", "")
+    assert "Roll out a new value" in ada.text()
