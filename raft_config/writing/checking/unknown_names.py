@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import difflib
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from typing import Any, Final
 
 from django.conf.locale import LANG_INFO
@@ -17,7 +17,6 @@ from ...schema import shorten
 from ...schema.conditions.conditional import EXACT
 from ...schema.conditions.phrases import short_list
 from .accounts import existing_names, intended_name, names_by_address
-from .missing_names import quoted_names
 
 MAX_SINGLE_WARNINGS: Final = 3
 """More unknown values than this share one warning."""
@@ -37,8 +36,6 @@ class KnownValues:
     because the closest of those would be somebody else."""
     is_complete: bool = True
     """False if an unknown name may be that of an account which the reader may not see."""
-    owners: Mapping[str, Sequence[str]] = field(default_factory=dict)
-    """For some unknown names that are mail addresses, the users who have them."""
 
 
 def look_up(attribute: str, names: Sequence[str], reader: Any) -> KnownValues:
@@ -55,10 +52,13 @@ def look_up(attribute: str, names: Sequence[str], reader: Any) -> KnownValues:
             mistyped.append(name)
     for name in mistyped[-MAX_GUESSES:]:  # new names are usually at the end
         corrections[name] = intended_name(attribute, name, reader)
-    is_complete = attribute != "user" or accounts_for(reader).is_complete
     addresses = [name for name in mistyped if "@" in name][-MAX_GUESSES:]
-    owners = names_by_address(addresses, reader) if attribute == "user" and addresses else {}
-    return KnownValues({name: name for name in existing}, corrections, is_complete, owners)
+    if attribute == "user" and addresses:  # a rule needs the username
+        for address, usernames in names_by_address(addresses, reader).items():
+            if len(usernames) == 1:
+                corrections[address] = usernames[0]
+    is_complete = attribute != "user" or accounts_for(reader).is_complete
+    return KnownValues({name: name for name in existing}, corrections, is_complete)
 
 
 def _spellings(name: str) -> set[str]:
@@ -97,14 +97,7 @@ def _warning_about_one(attribute: str, operand: str, values: KnownValues, wordin
     else:
         text = _("“%(text)s” is not a known %(attribute)s.")
     text %= {"text": shorten(operand, MAX_CHARACTERS), "attribute": attribute}
-    if values.owners.get(operand):
-        return f"{text} {_whose_address(operand, values)}"
     return text + did_you_mean(_correction(attribute, operand, values))
-
-
-def _whose_address(address: str, values: KnownValues) -> str:
-    text = _("Rules need the username: %(address)s is the mail address of %(names)s.")
-    return text % {"address": address, "names": quoted_names(list(values.owners[address]))}
 
 
 def _warning_about_many(
@@ -131,9 +124,6 @@ def _warning_about_many(
         sentences.append(_("Did you mean %s?") % _listed(meant))
     elif meant:
         sentences.append(_("Did you mean “%s”?") % meant[0])
-    sentences += [
-        _whose_address(address, values) for address in unknown if values.owners.get(address)
-    ]
     return " ".join(sentences)
 
 
