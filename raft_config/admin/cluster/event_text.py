@@ -17,7 +17,7 @@ from ...permissions import visible_names
 from ...schema import display_text, shorten
 from ...state_machine import Command, decode_command
 from ..times import moment
-from .raft_tables import summary
+from .raft_tables import summary, with_timing
 
 SHOWN_EVENTS = 40
 SHOWN_ENTRIES = 20
@@ -113,9 +113,10 @@ def _line(entry: LogEntry, commit_index: int, visible: Collection[str] | None) -
         author = command.note.user
         values = sorted(command.values.items())
         is_visible = visible is None or all(name in visible for name in command.values)
-        if is_visible and 0 < len(values) <= SHOWN_VALUES and not command.reset:
-            text = ", ".join(
+        if is_visible and 0 < len(values) <= SHOWN_VALUES and not (command.reset or command.switch):
+            change = ", ".join(
                 f"{name} = {shorten(display_text(name, value), SHOWN_CHARACTERS)}"
                 for name, value in values
             )
+            text = with_timing(command, change)
     return Line(entry.index, entry.term, text, by=author, is_committed=entry.index <= commit_index)

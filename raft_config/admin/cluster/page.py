@@ -90,6 +90,8 @@ class ClusterPages(PageAdmin):
         now = node.clock()
         entries = LogEntry.objects.using(node.config.database).order_by("-index")
         last_entries = list(entries[: event_text.SHOWN_ENTRIES])
+        answers = AnsweredRequest.objects.using(node.config.database).order_by("-index")
+        last_answers = answers.values_list("index", "conflicts")[: event_text.SHOWN_ENTRIES]
         drawing = charts.draw(cluster)
         tables = []
         for model in (LogEntry, Member, Snapshot, AnsweredRequest):
@@ -110,6 +112,7 @@ class ClusterPages(PageAdmin):
                 for event in journal_tables.events(event_text.SHOWN_EVENTS)
             ],
             "lines": event_text.lines(last_entries, cluster.here.commit_index, request.user),
+            "refused": {index for index, conflicts in last_answers if conflicts != "[]"},
             "may_operate": permissions.operates(request.user),
             "leader_since": moment(cluster.here.leader_since),
             "now": moment(now),

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import re
+from datetime import timedelta
 from unittest.mock import Mock
 
 import pytest
+from django.utils import timezone
 
 from raft_config import config
 from raft_config.admin.cluster import charts
@@ -14,11 +16,13 @@ from raft_config.admin.cluster.operations import ACTIONS
 from raft_config.cluster.operate import operations
 from raft_config.cluster.operate.plans import OperationPlan
 from raft_config.cluster.report.overview import ClusterOverview
-from raft_config.exceptions import MembershipError, NotLeaderError, UnavailableError
+from raft_config.exceptions import ConflictError, MembershipError, NotLeaderError, UnavailableError
 from raft_config.models import Event, Sample
 from raft_config.node.node import get_node
 from raft_config.schema import MASK, Setting
+from raft_config.state_machine import Command
 from raft_config.storage.journal_tables import SAMPLE_SECONDS
+from raft_config.writing.sending import delivery
 
 from .conftest import SETTINGS, markup_of, text_of
 
@@ -86,6 +90,20 @@ def test_end_of_the_log_is_readable_and_tells_no_secret(editor, set_raft_config)
     text = editor.text(CLUSTER)
     assert f"KEY = {MASK}, LIMIT = 77 (bob)" in text
     assert "hunter2" not in text
+
+
+def test_end_of_the_log_shows_as_made_only_what_was_made(editor):
+    start = timezone.now() + timedelta(days=1)
+    config.set("LIMIT", 71, user="bob", apply_at=start)
+    config.set("LOOSE", 72, user="bob", expires_at=start)
+    config.set("LIMIT", 73, user="bob")
+    late = Command("late", {"LIMIT": SETTINGS["LIMIT"].encode(74)}, expected={"LIMIT": 0})
+    with pytest.raises(ConflictError):
+        delivery.send(late, None)
+    text = editor.text(CLUSTER)
+    assert "scheduled for later: LIMIT = 71 (bob)" in text
+    assert "temporarily: LOOSE = 72 (bob)" in text
+    assert re.findall(r"(\w+ = \d+) (?:\(bob\) )?had no effect", text) == ["LIMIT = 74"]
 
 
 def test_end_of_the_log_hides_what_the_reader_may_not_see(staff, elsewhere):

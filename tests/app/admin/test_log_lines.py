@@ -32,6 +32,7 @@ def test_each_kind_of_entry_is_described():
         "skips a command for stock": SkipCommand("id", 5, "skipped", "stock", "{}"),
         "notes which notifications were sent": Bookmark("id", "mail", "5", 0),
         "Switched off: OPEN; Resumed: LIMIT": Command("id", switch={"OPEN": True, "LIMIT": False}),
+        "scheduled for later: resets LIMIT": Command("id", reset=("LIMIT",), apply_at=5.0),
         "changes nothing": Command("id"),
     }
     for text, command in commands.items():
