@@ -154,6 +154,7 @@ def applied_rows(
         may_change = any(change.name in changeable for change in changes)
         # Undoing the end of a temporary value would make that value permanent.
         is_end = changes[0].origin == Origin.EXPIRY
+        is_edit = not is_end and changes[0].origin != Origin.MAINTENANCE
         times = {ends[change] for change in changes}
         steps = []
         for change in changes[:MAX_STEPS]:
@@ -170,7 +171,7 @@ def applied_rows(
             may_change=may_change,
             ends_at=moment(ends[changes[0]]) if len(times) == 1 else None,
             more=len(changes[MAX_STEPS:]),
-            can_undo=may_change and not is_end and not _is_too_late(plan_at.get(index), times),
+            can_undo=may_change and is_edit and not _is_too_late(plan_at.get(index), times),
         )
 
 

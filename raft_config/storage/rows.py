@@ -72,12 +72,14 @@ def iter_records(rows: QuerySet[Change]) -> Iterator[Record]:
     return map(record_from_row, rows.values_list(*RECORD_COLUMNS))
 
 
-def last_records(alias: str, names: Iterable[str], limit: int) -> list[Record]:
-    """Return the latest changes of these settings, newest first, except maintenance changes."""
+def last_records(
+    alias: str, names: Iterable[str], limit: int, *, with_maintenance: bool = False
+) -> list[Record]:
+    """Return the latest changes of these settings, newest first."""
     wanted = [*names]
-    where = f'WHERE "name" IN {placeholders(wanted)} AND "origin" <> %s'
+    where = f'WHERE "name" IN {placeholders(wanted)} AND (%s OR "origin" <> %s)'
     statement = f'{CHANGES.select} {where} ORDER BY "index" DESC, "name" LIMIT %s'
-    rows = select(alias, statement, [*wanted, Origin.MAINTENANCE, limit])
+    rows = select(alias, statement, [*wanted, with_maintenance, Origin.MAINTENANCE, limit])
     return [record_from_row(row) for row in rows]
 
 
