@@ -220,6 +220,13 @@ def test_fast_clock_does_not_run_ahead_of_a_healthy_single_site(go_to, monkeypat
     assert config.ON_SALE is False
 
 
+def test_single_site_without_a_driver_follows_its_schedule(go_to):
+    config.set("ON_SALE", True, apply_at=at(0))
+    go_to(1, can_write=True)
+    with patch.object(type(queries.vendor_of("default")), "clock", return_value=time.time()):
+        assert config.ON_SALE is True
+
+
 def test_single_site_stops_following_once_its_database_has_recovered(go_to, monkeypatch):
     config.set("ON_SALE", True, apply_at=at(0))
     go_to(1)
