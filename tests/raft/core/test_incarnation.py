@@ -54,6 +54,19 @@ def test_leader_binds_its_own_incarnation_and_version():
     assert node.state.configuration.by_id["a"] == Member("a", incarnation="i", version=3)
 
 
+@pytest.mark.parametrize(
+    ("ids", "recorded", "spoken", "expected"),
+    [("a", 6, 7, 6), ("a", 7, 6, 6), ("a", 3, 7, 7), ("abc", 6, 7, 7)],
+)
+def test_two_releases_on_a_single_site_do_not_undo_each_others_version(
+    ids, recorded, spoken, expected
+):
+    configuration = members(ids).with_member(Member("a", incarnation="i", version=recorded))
+    node = boss(configuration=configuration, incarnation="i", version=spoken)
+    node.step(Tick())
+    assert node.state.configuration.by_id["a"].version == expected
+
+
 def test_leader_that_is_no_member_any_more_binds_nothing():
     node = boss(configuration=members("bc", index=2), incarnation="i", commit=1)
     node.receive("b", success(2, 2))

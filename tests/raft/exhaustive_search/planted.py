@@ -146,8 +146,8 @@ OWN_BUGS = [
     Bug(
         "a leader does not record its own incarnation",
         membership._identity_of,
-        "return state.incarnation, state.version",
-        "return member.incarnation, state.version",
+        "return state.incarnation,",
+        "return member.incarnation,",
     ),
     Bug(
         "a new leader forgets the incarnation of a silent member",

@@ -4,6 +4,9 @@ No client sees when such a write takes effect; afterwards the committed log tell
 anything, stands in the history as an operation between the request and the first moment at which
 any node had applied it. One that did nothing stands in no history, and one that was cancelled
 while it was pending must have done nothing: a reader of it has found a bug.
+
+One further setting has rules, which clients edit while they schedule plain values for it. Nobody
+reads it. The committed log must show that no scheduled value has altered its rules.
 """
 
 from __future__ import annotations
@@ -12,6 +15,7 @@ import json
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
+from raft_config.schema.stored_format import typed_text
 from raft_config.state_machine import (
     AnyCommand,
     CancelSchedule,
@@ -19,6 +23,7 @@ from raft_config.state_machine import (
     FireSchedule,
     decode_command,
 )
+from raft_config.state_machine.kept_rules import KEEPS_RULES
 
 from .invariants import require
 from .linearizability import Operation
@@ -28,7 +33,9 @@ if TYPE_CHECKING:
     from .clients import Request
 
 LATER, TEMPORARY, CANCEL = "later", "temporary", "cancel"
-PLANNED = (LATER, TEMPORARY, CANCEL)
+RULE, PLAIN_LATER = "rule", "plain later"
+PLANNED = (LATER, TEMPORARY, CANCEL, RULE, PLAIN_LATER)
+WITH_RULES = "PRICE"
 SHARE = 0.3
 """Of the clients' operations, in a world that has scheduled changes."""
 
@@ -54,7 +61,7 @@ class Plans:
         rng = self.world.schedule_rng
         if not self.world.has_schedules or rng.random() >= SHARE:
             return kind
-        drawn = rng.choice((LATER, TEMPORARY, TEMPORARY, CANCEL))
+        drawn = rng.choice((LATER, TEMPORARY, TEMPORARY, CANCEL, RULE, PLAIN_LATER))
         return LATER if drawn == CANCEL and not self.pending else drawn
 
     def make(
@@ -66,6 +73,12 @@ class Plans:
         if kind == CANCEL:
             schedule_id = self.world.schedule_rng.choice(list(self.pending))
             return CancelSchedule(request_id, schedule_id), CANCEL, self.pending.pop(schedule_id)
+        if kind == RULE:
+            text = typed_text("int", 0, [("staff", new)])
+            return Command(request_id, {WITH_RULES: text}), kind, new
+        if kind == PLAIN_LATER:
+            text = typed_text("int", new) + KEEPS_RULES
+            return Command(request_id, {WITH_RULES: text}, apply_at=at), kind, new
         values = {key: json.dumps(new)}
         # What comes back in the place of a temporary value is known to no client.
         if kind == LATER or old in self._temporary:
@@ -80,6 +93,8 @@ class Plans:
     ) -> list[Operation]:
         """What the history is told of a request at once: `index`, if known, is its entry's."""
         key, argument, invoked_at = request.key, request.argument, request.invoked_at
+        if request.kind in (RULE, PLAIN_LATER):
+            return []
         if request.kind == LATER:
             effect = Operation(key, "write", argument, None, invoked_at, None)
             return self._plan(request, effect, index)
@@ -110,6 +125,11 @@ class Plans:
         did_something = bool(replayed.history) and replayed.history[-1].index == index
         if not isinstance(decoded, FireSchedule) or not did_something:
             return []
+        for record in replayed.history[-2:]:  # the other one has the due time
+            if (record.index, record.name) == (index, WITH_RULES):
+                rules = [json.loads(text or "{}").get("if") for text in (record.old, record.new)]
+                require(rules[0] == rules[1], "A plain value altered the rules", record)
+                return []
         request_id = self._requests[decoded.schedule_id]
         require(request_id not in self._cancelled, "What was cancelled took effect", request_id)
         seen_at = self.world.first_applied[index]

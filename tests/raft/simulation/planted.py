@@ -254,6 +254,13 @@ BUGS = [
         schedules=True,
     ),
     Bug(
+        "scheduled plain value keeps the rules that it was stored with",
+        transition._fire,
+        "command.merges and not row.end_of",
+        "False",
+        schedules=True,
+    ),
+    Bug(
         "end of a temporary change undoes a later one",
         State.still_wanted,
         "== row.end_of",
