@@ -36,10 +36,16 @@ _READ_EVERYTHING: Final = frozenset({"copy", "items", "pop", "popitem", "setdefa
 
 def clean_together(
     changed: Values, in_force: Callable[[], Values], rolled_out: Callable[[], Values] = dict
-) -> None:
-    """Like `CrossChecks.require_fit`. The two functions are called only if there is a check."""
-    if checks := CrossChecks(changed):
-        checks.require_fit(changed, in_force(), rolled_out())
+) -> set[str]:
+    """Like `CrossChecks.require_fit`, but return the other settings that the checks have read.
+
+    The two functions are called only if there is a check.
+    """
+    checks = CrossChecks(changed)
+    if not checks:
+        return set()
+    checks.require_fit(changed, in_force(), rolled_out())
+    return checks.read_names - changed.keys()
 
 
 class CrossChecks:

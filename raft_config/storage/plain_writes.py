@@ -56,8 +56,11 @@ def without_needless_expectations(
 
     to_append = list(commands)
     for position, command in enumerate(decoded):
-        if _expects_plain(command) and plain.issuperset(command.expected):
-            relaxed = replace(command, expected={}, expects_plain=False)
+        if _expects_plain(command) and plain.issuperset(command.expected.keys() & command.values):
+            # The other names are those of the settings that a check such as CLEAN has read.
+            others = command.expected.keys() - command.values.keys()
+            checked = {name: command.expected[name] for name in others}
+            relaxed = replace(command, expected=checked, expects_plain=False)
             # It is packed only if the original was.
             to_append[position] = encode_command(relaxed, max_bytes=len(commands[position]))
         plain = _plain_after(command, plain)

@@ -28,6 +28,7 @@ from ...state_machine import (
     State,
     text_key,
 )
+from ...storage.rows import whole_schedule
 from ...storage.state_machine import DatabaseMachine
 from ..building.command_builder import build_note
 from .large_changes import split_rewrite
@@ -40,7 +41,7 @@ def prepare_schedule(node: Node, command: AnyCommand) -> list[Rewrite]:
     machine = DatabaseMachine(node.config.database)
     if node.config.may_be_in_cluster:
         _refuse_outdating_copies(node, machine, command)
-    rows = machine.scheduled()
+    rows = whole_schedule(node.config.database)
     if not any(lacks_mark(name, text) for name, text in planned_texts(rows)):
         return []
     marked_rows = records.rows_with_rules(machine.values(), rows, names=())

@@ -86,6 +86,15 @@ def test_plain_value_conflicts_with_what_it_would_drop(order, earlier):
     assert storage.answer(f"X={plain(9)}").conflicts == ("X",)
 
 
+@pytest.mark.parametrize(("index_of_y", "conflicts"), [(0, ("Y",)), (3, ())])
+def test_plain_value_still_expects_what_a_check_has_read(index_of_y, conflicts):
+    storage = leader()
+    checked = put("X", plain(9), expected={"X": 0, "Y": index_of_y}, expects_plain=True)
+    propose(storage, overwrite(1), put("Y", plain(2)), checked)
+    commit(storage)
+    assert storage.answer(f"X={plain(9)}").conflicts == conflicts
+
+
 def test_rule_later_in_the_same_group_holds_up_only_the_values_after_it():
     storage = leader()
     propose(storage, overwrite(1), overwrite(2), put("X", WITH_RULE), overwrite(3))

@@ -10,8 +10,9 @@ import pytest
 from django.core.exceptions import ValidationError
 
 from raft_config import Conditional, Setting, config
-from raft_config.history import forecast, nearby, records
+from raft_config.history import nearby, records
 from raft_config.live import setting_state
+from raft_config.node import due_changes
 from raft_config.schema.stored_format import typed_text
 from raft_config.state_machine import Command, State, apply
 from raft_config.writing.forecasting.change_effects import effects_of
@@ -45,7 +46,7 @@ def schedule_hourly(hours, *, is_temporary=True):
 def work_of(write):
     """How many scheduled changes are replayed, and how many are turned into a state."""
     with (
-        mock.patch.object(forecast, "apply", wraps=apply) as replay,
+        mock.patch.object(due_changes, "apply", wraps=apply) as replay,
         mock.patch.object(setting_state, "Planned", wraps=setting_state.Planned) as decode,
     ):
         write()
