@@ -1,4 +1,4 @@
-"""A site with scheduled values is upgraded from the real release 2.0, and goes back to it."""
+"""A site with scheduled values is upgraded from the real releases 2.0 and 3.0, and goes back."""
 
 import json
 import sys
@@ -24,8 +24,9 @@ print(json.dumps([[span.state.value, dict(span.state.cases)] for span in spans])
 
 
 @pytest.mark.slow
-def test_each_release_follows_and_edits_what_the_other_has_scheduled(tmp_path):
-    last_release = code_of("ce7fa11a", tmp_path / "release")
+@pytest.mark.parametrize("commit", ["ce7fa11a", "892ce6d8"])
+def test_each_release_follows_and_edits_what_the_other_has_scheduled(tmp_path, commit):
+    last_release = code_of(commit, tmp_path / "release")
     site = Project(tmp_path)
 
     def timeline_after(code, *lines):
@@ -55,11 +56,28 @@ def test_each_release_follows_and_edits_what_the_other_has_scheduled(tmp_path):
         [50, {"staff": 9}],
     ]
 
+    timeline_after(
+        ROOT,
+        "time_machine.travel(year(1)).start()",
+        "get_node().tick()",
+        # The steps of docs/deploy/upgrading.md.
+        "from django.core.management import call_command",
+        "schedule_id = str(history.scheduled()[0].schedule_id)",
+        "call_command('raft_config', 'edit', schedule_id, f'--apply-at={year(2)}')",
+        "call_command('raft_snapshot')",
+    )
     assert timeline_after(
         last_release,
         "time_machine.travel(year(2)).start()",
         "get_node().tick()",
     ) == [[40, {"staff": 3}], [50, {"staff": 9}]]
+    site.manage("raft_verify")
+    site.manage("raft_config", "history")
+    last_index = "print(json.dumps(get_node().state.last_log_index)); raise SystemExit"
+    indexes = [
+        timeline_after(code, "get_node().tick()", last_index) for code in (ROOT, last_release)
+    ]
+    assert indexes[0] == indexes[1], "two releases on one database append nothing at a tick"
     export = site.run_process([sys.executable, "-m", "django", "raft_config", "export"])
     site.write("export.json", export.stdout)
     site.manage("raft_config", "reset", "MAX_ITEMS")
