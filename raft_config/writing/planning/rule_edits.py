@@ -42,7 +42,7 @@ class RuleEdit:
 
     def applied_to(self, cases: Sequence[Case]) -> list[Case]:
         """A rule keeps its spelling, and its place unless another is given."""
-        position = self.position_in(cases)
+        position = self._position_in(cases)
         others = [case for index, case in enumerate(cases) if index != position]
         if self.value is REMOVED:
             if position is None:
@@ -64,7 +64,11 @@ class RuleEdit:
         others.insert(chosen, (text, self.value))
         return others
 
-    def position_in(self, cases: Sequence[Case]) -> int | None:
+    def rule_in(self, cases: Sequence[Case]) -> Case | None:
+        position = self._position_in(cases)
+        return None if position is None else cases[position]
+
+    def _position_in(self, cases: Sequence[Case]) -> int | None:
         """Find the rule to edit. A share that gives the same value is this rule in any size."""
         if self.condition.share:
             for position, (text, value) in enumerate(cases):

@@ -120,6 +120,16 @@ def test_scheduled_base_value_follows_the_edit_but_scheduled_rules_stop_it():
         config.set_rule("LIMIT", "plan is d", 0)
 
 
+@pytest.mark.usefixtures("paused")
+def test_scheduled_rules_must_have_the_edit_even_of_a_temporary_rule():
+    config.set("LIMIT", Conditional(6, parsed("plan is b: 1; plan is c: 0")), apply_at=in_hours(6))
+    assert config.set_rule("LIMIT", "plan is c", 0)
+    for value in (0, 3):
+        with pytest.raises(InvalidCommandError, match="would undo this edit"):
+            config.set_rule("LIMIT", "plan is a", value)
+    assert config.remove_rule("LIMIT", "plan is a")
+
+
 def test_edit_is_refused_during_two_temporary_values_or_a_rollout_below_one(paused):
     config.set("LIMIT", 5, expires_at=in_hours(1))
     rollouts.start("FLAG", True, [("10 %", "9h")])
