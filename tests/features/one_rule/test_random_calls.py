@@ -67,9 +67,12 @@ class Story:
         others = [wish for wish in wishes if wish is not new]
         same_value = [wish for wish in others if wish.value == new.value]
         adds_up = new.share and any(wish.share and wish.overlaps(new) for wish in same_value)
+        namesakes = [wish.value for wish in author.wishes if wish.condition == new.condition]
         try:
             config.set_rule("LIMIT", new.condition, new.value)
         except REFUSALS as refusal:
+            if len(namesakes) > 1 and new.value not in namesakes:
+                return "refused"  # either of two equal shares may be meant
             if adds_up or (new.share and any(wish.covers(new) for wish in same_value)):
                 return "refused"  # the share would reach more visitors than it says
             self.answer(new, wishes)
