@@ -20,6 +20,10 @@ OLD_VALUES: Final = noop(
     "This node is still catching up with its cluster, so the file has old values. Make it on "
     "another node, or wait until this one has caught up."
 )
+KEPT_VALUES: Final = noop(
+    "The file has no value for these settings, so they stay as they are: %(names)s. An export "
+    "leaves out defaults. If they have their default on the other site, reset them here."
+)
 _SECRET: Final = noop(
     "The file does not include these secrets: %(names)s. Set them on the other site, or use "
     "`raft_config export --with-secrets`."

@@ -150,6 +150,7 @@ class SettingsFile:
     """Whether the file was exported with secrets, so that a missing secret is intentional."""
     skipped_models: Names = ()
     """The models in a dump whose rows belong to one user or object, and so are not settings."""
+    is_export: bool = False
 
     def values_for(self, settings: Mapping[str, Setting]) -> tuple[dict[str, GivenValue], Names]:
         """Return the values by the current names of `settings`, and the file's unknown names.
@@ -244,7 +245,7 @@ def settings_in(content: object) -> SettingsFile:
     if not isinstance(content["settings"], dict):
         raise InvalidImportError(_("the file's settings must be an object"))
     values = {name: _read_exported_value(value) for name, value in content["settings"].items()}
-    return SettingsFile(values, has_secrets=content.get("secrets") is True)
+    return SettingsFile(values, has_secrets=content.get("secrets") is True, is_export=True)
 
 
 def _read_exported_value(value: Any) -> GivenValue:

@@ -39,6 +39,15 @@ def test_export_is_imported_after_a_look_at_the_changes(editor, elsewhere):
     assert "Saved: LIMIT 30 → 20; NOTE (empty) → Grüße↵東京. Undo" in text_of(saved)
 
 
+def test_import_names_what_it_keeps_because_an_export_omits_defaults(editor, staff, elsewhere):
+    file = editor.get(EXPORT).content
+    elsewhere(LIMIT=30, SITE_NAME="Bakery")
+    assert "stay as they are: SITE_NAME, LIMIT. An export" in text_of(upload(editor, file))
+    assert "stay as they are: SITE_NAME. " in text_of(upload(staff("change_group_look"), file))
+    assert "stay as they are" not in text_of(upload(editor, file, prune="on"))
+    assert "stay as they are" not in text_of(upload(editor, {"LIMIT": 20}))
+
+
 def test_what_is_not_in_the_file_is_reset_on_request(editor, elsewhere):
     elsewhere(LIMIT=20, SITE_NAME="Bakery")
     editor.send_again(upload(editor, {"LIMIT": 20}, prune="on"))

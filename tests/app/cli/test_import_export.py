@@ -145,6 +145,14 @@ def test_import_shows_what_it_changes_and_is_one_entry(file):
     assert config.source("TAX") == "cluster"
 
 
+def test_import_names_what_it_keeps_because_an_export_omits_defaults(file, capsys):
+    run("set", "TAX=0.07", "NOTE=x")
+    assert run("import", file(NOTE=("text", "x"))).lines == ["Nothing to do"]
+    assert "so they stay as they are: TAX. An export" in capsys.readouterr().err
+    run("import", file(NOTE=("text", "x")), "--prune")
+    assert "stay as they are" not in capsys.readouterr().err
+
+
 def test_import_with_prune_resets_what_the_file_does_not_name(file):
     run("set", "TAX=0.07", "MAX_ITEMS=30")
     answer = run("import", file(MAX_ITEMS=("int", 30)), "--prune", "--json").json
