@@ -338,3 +338,5 @@ def test_other_rules_are_stored_although_the_project_uses_built_in_names(
     config.PRICE = 11
     config.PRICE = Conditional(12, {"group is beta": 7, "user is ada": 6, "staff": 5})
     assert page() == "5"
+    config.revert(config.set("PRICE", Conditional(10)))
+    assert page() == "5"
