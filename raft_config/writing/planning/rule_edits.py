@@ -145,7 +145,10 @@ class RuleEdit:
 
     def _ask_for_place(self, rules: Sequence[Rule], positions: Sequence[int]) -> NoReturn:
         rivals = [rules[position] for position in positions]
-        later = [rule for rule in rules[positions[-1] + 1 :] if self.rule.may_precede(rule)]
+        below = positions[-1] + 1
+        earlier = {rule.condition for rule in rules[:below]}  # "above" finds the first of two
+        later = [rule for rule in rules[below:] if self.rule.may_precede(rule)]
+        later = [rule for rule in later if rule.condition not in earlier]
         facts = {
             "others": "; ".join(str(rival.condition) for rival in rivals),
             "above": f"above {rivals[0].condition}" if positions[0] else "first",

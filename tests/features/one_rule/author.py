@@ -164,7 +164,10 @@ def place_among(stored, new, wishes):
         are_shares = wish.share and new.share
         return are_shares or wish.conflicts(new) or wish.covers(new) or new.covers(wish)
 
+    conditions = [wish.condition for wish in stored]
     for position in range(len(stored) + 1):
+        if position < len(stored) and conditions[position] in conditions[:position]:
+            continue  # "above" names the first of two equal shares
         if all((wish in stored[:position]) == (wish in above) for wish in filter(matters, stored)):
             if position == len(stored):
                 return "last"

@@ -97,6 +97,12 @@ def test_suggested_places_leave_named_users_first_and_shares_last():
     assert written() == "user is ada: 1; plan is a: 4; staff: 2; 10 %: 3"
 
 
+def test_suggested_place_does_not_name_the_second_of_two_equal_shares():
+    store("10 %: 0; 10 %: 1")
+    with pytest.raises(InvalidCommandError, match="or else “last”"):
+        set_rule("staff: 2")
+
+
 def test_covered_rule_is_told_the_only_place_that_works():
     store("user is ada: 1; staff: 2")
     with pytest.raises(ValidationError, match=r"never reached .* “above staff”"):
