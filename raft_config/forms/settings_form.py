@@ -25,6 +25,7 @@ from ..conf.translation import localized_message
 from ..exceptions import CommandError, ConflictError, InvalidCommandError
 from ..history.states import current_states
 from ..live.cache import latest
+from ..live.detours import reading_at
 from ..live.setting_state import setting_state_of
 from ..live.tracebacks import hides_secrets
 from ..models import MAX_COMMENT_CHARACTERS
@@ -187,6 +188,7 @@ class SettingsForm(forms.Form):
         return names
 
     @hides_secrets
+    @reading_at(None)  # as for a write
     def full_clean(self) -> None:
         for setting_input in self.setting_inputs.values():
             setting_input.prepare_cleaning()

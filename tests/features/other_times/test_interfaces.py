@@ -3,6 +3,7 @@
 import io
 
 import pytest
+from django.contrib.auth.models import User
 from django.core.cache import cache
 from django.core.management import call_command
 from django.http import HttpResponse
@@ -10,9 +11,10 @@ from django.template import engines
 from django.test import RequestFactory
 from django.views.decorators.cache import cache_page
 
-from raft_config import Conditional, Setting, config
+from raft_config import Conditional, Setting, config, rollouts
 from raft_config.middleware import settings_for_visitor
 from raft_config.schema import MASK
+from raft_config.schema.wording import without_isolation
 
 from ...app.api.conftest import api, logged_in, problem  # noqa: F401 - fixtures
 from ...app.cli.conftest import run
@@ -61,8 +63,51 @@ def test_command_and_admin_say_that_a_default_is_todays(api):  # noqa: F811
 def test_time_before_the_history_is_refused(api):  # noqa: F811
     assert "The history begins at 2030-01-07" in run("get", "PRICE", "--at", TOO_EARLY).error
     problem(api.get(f"PRICE/explain/?at={TOO_EARLY}"), 410, "history_forgotten")
-    row = look_up(api.client, TOO_EARLY)["answer"]["rows"][0]
-    assert (row.value, row.reason[:18]) == ("", "The history begins")
+    assert text_of_page(api, at=TOO_EARLY).count("The history begins at Monday 2030-01-07 ") == 1
+
+
+def text_of_page(api, **data):  # noqa: F811
+    response = api.client.post("/admin/raft_config/storedvalue/lookup/", data)
+    return " ".join(without_isolation(response.text).split())
+
+
+def test_page_names_its_time_zone_and_says_past_or_future(api, settings):  # noqa: F811
+    settings.TIME_ZONE = "Europe/Zurich"
+    assert "Tuesday 2030-01-08 01:00 (Europe/Zurich), in the past" in text_of_page(api, at=PAST)
+    assert "2030-01-12 01:00 (Europe/Zurich), in the future" in text_of_page(api, at=FUTURE)
+    assert "This is for" not in text_of_page(api, user="")
+
+
+def test_page_says_which_attributes_are_todays_and_what_everybody_else_gets(api):  # noqa: F811
+    User.objects.create_user("cleo")
+    config.FEE = Conditional(6, {"group is Trade": 1, "user is cleo": 2, "staff": 3})
+    later = text_of_page(api, user="cleo", at=FUTURE, known="clinic=west")
+    assert later.count("what the visitor has today") == later.count("has today: group.") == 1
+    assert later.count("No rule holds, so this is what everybody else gets") == 1  # PRICE
+    assert "has today" not in text_of_page(api, user="cleo")
+
+
+def test_coming_steps_of_a_rollout_make_the_future_uncertain(api):  # noqa: F811
+    rollouts.start("FEE", 9, [("staff", "1h"), ("50 %", "1h")])
+    answer = api.get(f"FEE/explain/?at={FUTURE}").data
+    assert (answer["value"], answer["is_certain"]) == (6, False)
+    assert "it is 6 (no condition holds). The coming steps" in text_of_page(api, at=FUTURE)
+    assert api.get("FEE/explain/").data["is_certain"]
+    rollouts.pause("FEE")
+    assert api.get(f"FEE/explain/?at={FUTURE}").data["is_certain"]
+
+
+def test_api_explains_the_plus_that_a_url_has_lost(api):  # noqa: F811
+    assert "%2B" in str(api.get("PRICE/explain/?at=2030-01-12T02:00:00+02:00").data)
+    assert "%2B" not in str(api.get("PRICE/explain/?at=2030-01-12+02:00").data)
+    assert api.get("PRICE/explain/?at=2030-01-12T02:00:00%2B02:00").data["value"] == 90
+
+
+def test_interfaces_for_editors_show_the_present_within_a_block(api):  # noqa: F811
+    with config.at(day(5)):
+        assert api.get("PRICE/").data["value"] == 75
+        assert run("get", "PRICE").out == "75\n"
+        assert "90" not in run("export").out
 
 
 def test_past_secret_stays_masked(api):  # noqa: F811
