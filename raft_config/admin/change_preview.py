@@ -246,6 +246,12 @@ class ChangePreview(EffectsInWords):
         return needs_review or self._has_doubtful_secret
 
     @property
+    def drops_unseen_end(self) -> bool:
+        """Whether the change removes the end of a temporary value, which the form did not show."""
+        kind = ConsequenceKind.END_DROPPED
+        return any(one.kind is kind and one.needs_review for one in self.consequences)
+
+    @property
     def _has_doubtful_secret(self) -> bool:
         """Whether a typed secret looks like a mistake, which would replace a key that works."""
         return any(

@@ -38,6 +38,7 @@ from .change_preview import EffectsInWords, without_repetitions
 from .csrf import is_confirmation
 from .fingerprints import is_as_shown
 from .forms.why_and_when import CommentForm
+from .offers import WITHOUT_APPROVAL, chosen_key, without_answered
 from .problems import (
     CHANGED_MEANWHILE,
     INVALID,
@@ -51,9 +52,6 @@ from .wording import WORDING
 
 logger = logging.getLogger("raft_config")
 
-
-WITHOUT_APPROVAL: Final = "_without_approval"
-"""The name of the button that skips the approval in an emergency."""
 
 MAX_WORDS: Final = 30
 """The message after a save leaves out values to stay within this length."""
@@ -297,7 +295,10 @@ class SavingView:
 
     def warn(self, outcome: WriteOutcome) -> EffectsInWords:
         times = outcome.apply_at, outcome.expires_at
-        effects = EffectsInWords(outcome.differences, outcome.consequences, times)
+        consequences = outcome.consequences
+        if chosen_key(self.request.POST):
+            consequences = without_answered(consequences)
+        effects = EffectsInWords(outcome.differences, consequences, times)
         for warning in effects.warning_consequences:
             text = raft_dates(warning.text)
             if warning.earlier_schedule_id:

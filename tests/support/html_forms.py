@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from html.parser import HTMLParser
 
 
@@ -65,3 +66,59 @@ def read_form(html: str) -> dict[str, str]:
     reader = _FormReader()
     reader.feed(html)
     return reader.last
+
+
+@dataclass
+class Button:
+    label: str
+    fields: dict[str, str] | None
+    """What it adds to the form; None for a link, which sends nothing."""
+    is_highlighted: bool
+
+
+class _ButtonReader(HTMLParser):
+    def __init__(self) -> None:
+        super().__init__()
+        self.last: list[Button] = []
+        self._buttons: list[Button] = []
+        self._open: Button | None = None
+
+    def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
+        given = {name: value or "" for name, value in attrs}
+        classes = given.get("class", "").split()
+        if tag == "form" and not given.get("action"):
+            self._buttons = self.last = []
+        elif "hidden" not in given and (given.get("type") == "submit" or "button" in classes):
+            value = given.get("value", "")
+            fields = {given["name"]: value} if "name" in given else {}
+            button = Button(value, None if tag == "a" else fields, "default" in classes)
+            self._buttons.append(button)
+            if tag != "input":
+                button.label = ""
+                self._open = button
+
+    def handle_endtag(self, tag: str) -> None:
+        if tag == "form":
+            self._buttons = []
+        elif tag in ("a", "button") and self._open:
+            self._open.label = " ".join(self._open.label.split())
+            self._open = None
+
+    def handle_data(self, data: str) -> None:
+        if self._open:
+            self._open.label += data
+
+
+def buttons_of(html: str) -> list[Button]:
+    """The visible buttons of the last form that is sent to the page itself."""
+    reader = _ButtonReader()
+    reader.feed(html)
+    return reader.last
+
+
+def highlighted_button(html: str) -> Button | None:
+    """The button that stands out or, if none does, the first one."""
+    buttons = buttons_of(html)
+    highlighted = [button for button in buttons if button.is_highlighted]
+    assert len(highlighted) <= 1, highlighted
+    return next(iter(highlighted or buttons), None)

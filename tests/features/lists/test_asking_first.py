@@ -9,7 +9,7 @@ from django.core.files.uploadedfile import SimpleUploadedFile
 from raft_config import Conditional, config, history, proposals, rollouts
 from raft_config.exceptions import UnavailableError
 from raft_config.history.states import current_state
-from raft_config.writing.planning.keeping_both import keep_both
+from raft_config.writing.planning.keeping_both import edits_in, keep_both
 from raft_config.writing.planning.plan import ChangePlan
 from tests.app.admin.conftest import LIST, text_of
 from tests.app.cli.conftest import run
@@ -37,7 +37,7 @@ def test_edit_that_a_scheduled_list_would_undo_is_asked_about_and_can_be_saved_a
 
     review = editor.send(page("BETA"), 200, value__BETA="ann")
 
-    assert "It brings back “ben”." in text_of(review)
+    assert "BETA would have “ben” again." in text_of(review)
     assert 'value="Save as it is"' in review.text
     assert config.BETA == ["ann", "ben"]
     editor.send_again(review)
@@ -73,7 +73,7 @@ def test_review_shows_what_the_offer_would_schedule(editor):
 
     review = editor.send(page("CHAT"), 200, if__0="user is ann")
 
-    scheduled = text_of(review).partition("You can make the same edit in what is scheduled:")[2]
+    scheduled = text_of(review).partition("To keep both, this is changed too:")[2]
     assert re.search("From tomorrow .* Edited .*ann.*ben.* staff: on", scheduled)
     take_offer(editor, review)
     assert scheduled_values("CHAT") == [on_for("user is one of ann", "staff")]
@@ -122,7 +122,7 @@ def test_only_an_edit_with_one_meaning_is_repeated(editor, present, edited, sche
     plan = ChangePlan({"CHAT": edited})
     consequences = plan.effects().consequences
 
-    kept = keep_both(plan, consequences, User.objects.get(username="ada"))
+    kept = keep_both(plan, edits_in(consequences), User.objects.get(username="ada"))
 
     assert any(consequence.needs_review for consequence in consequences)
     assert (kept and [edit.new_value for (edit,) in kept.edits.values()]) == (result and [result])
@@ -178,7 +178,7 @@ def test_no_offer_if_the_edit_needs_approval(deploy, editor):
 
     review = text_of(editor.send(page("BETA"), 200, value__BETA="ann"))
 
-    assert "It brings back “ben”." in review
+    assert "BETA would have “ben” again." in review
     assert OFFER not in review
 
 

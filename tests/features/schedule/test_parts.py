@@ -38,8 +38,8 @@ def timeline(name="PRICE"):
 def test_both_clinics_keep_their_new_prices(editor, wait, start):
     editor.send(PAGE, then__0="85", **when(4))
     review = ask(editor, then__1="75", **when(start))
-    lost = "“north” (rule value: 80)" if start == 6 else "“south” (rule value: 70)"
-    assert f"It brings back {lost}." in text_of(review)
+    lost = "80 for “north”" if start == 6 else "70 for “south”"
+    assert f", PRICE would go back to {lost}." in text_of(review)
     keep_both(editor, review)
     wait(6)
     assert prices() == (85, 75, 60)
@@ -48,7 +48,7 @@ def test_both_clinics_keep_their_new_prices(editor, wait, start):
 def test_scheduled_rule_does_not_bring_back_the_old_base_value(editor):
     editor.send(PAGE, then__0="85", **when(4))
     review = ask(editor, value__PRICE="65")
-    assert "It brings back the base value 60." in text_of(review)
+    assert "PRICE would go back to 60 for everybody else." in text_of(review)
     keep_both(editor, review)
     assert timeline()[-1] == by_clinic(65, north=85, south=70)
 
@@ -57,7 +57,7 @@ def test_keys_of_a_dict_are_kept_at_any_depth_and_it_still_follows_the_rules(edi
     config.RATES = {"de": {"full": 19, "low": 7}}
     config.set("RATES", {"de": {"full": 21, "low": 7}}, apply_at=at(4))
     review = ask(editor, RATES, value__RATES='{"de": {"full": 19, "low": 5}, "at": {"full": 20}}')
-    assert "It brings back “low”. It drops “at”." in text_of(review)
+    assert "RATES would have “low” again. RATES would not have “at”." in text_of(review)
     keep_both(editor, review)
     config.RATES = Conditional(config.RATES, {"staff": {}})
     rates = {"de": {"full": 21, "low": 5}, "at": {"full": 20}}
@@ -69,7 +69,10 @@ def test_offer_of_one_clinic_ends_and_the_edit_of_another_stays(editor, way):
     offer = config.set("PRICE", by_clinic(60, north=40, south=70), expires_at=at(4))
     earlier = timeline()
     url = f"{SCHEDULES}{offer}/edit/" if way == "edit of the offer" else PAGE
-    keep_both(editor, ask(editor, url, then__1="75", **(when() if way == "now" else {})))
+    if way == "now":
+        keep_both(editor, ask(editor, url, then__1="75", **when()))
+    else:
+        editor.send_again(ask(editor, url, then__1="75"), _offer="permanent")
     assert timeline() == [by_clinic(60, north=40, south=75), by_clinic(60, north=80, south=75)]
     config.revert(config.meta.index)
     assert timeline() == earlier
@@ -78,7 +81,9 @@ def test_offer_of_one_clinic_ends_and_the_edit_of_another_stays(editor, way):
 def test_rule_for_after_a_sale_does_not_bring_the_sale_back(editor):
     config.set("PRICE", 50, expires_at=at(4))
     review = ask(editor, then__0="85", **when(6))
-    assert "but a part of it would stay" in text_of(review)
+    assert "PRICE would be 50 for everybody else. That was meant to be temporary." in text_of(
+        review
+    )
     keep_both(editor, review)
     assert timeline()[-1] == by_clinic(60, north=85, south=70)
 
@@ -92,14 +97,14 @@ def test_nothing_is_offered_that_would_make_a_temporary_part_permanent(editor):
 def test_cancellation_names_the_later_change_that_has_a_copy_of_it(editor):
     first = config.set("PRICE", by_clinic(60, north=85, south=70), apply_at=at(2))
     config.set("PRICE", by_clinic(60, north=85, south=75), apply_at=at(4))
-    assert "It brings back “north” (rule value: 85)." in editor.text(f"{SCHEDULES}{first}/cancel/")
+    assert "PRICE would be 85 for “north”." in editor.text(f"{SCHEDULES}{first}/cancel/")
 
 
 def test_change_that_is_moved_behind_another_does_not_undo_that(editor):
     first = config.set("PRICE", by_clinic(60, north=85, south=70), apply_at=at(2))
     config.set("PRICE", by_clinic(60, north=85, south=75), apply_at=at(4))
     review = ask(editor, f"{SCHEDULES}{first}/edit/", **when(6))
-    assert "It brings back “south” (rule value: 70)." in text_of(review)
+    assert "PRICE would go back to 70 for “south”." in text_of(review)
     keep_both(editor, review)
     assert timeline()[-1] == by_clinic(60, north=85, south=75)
 
@@ -131,7 +136,7 @@ def test_correction_that_reaches_a_copy_keeps_its_reason(editor):
 def test_narrowed_rule_is_named_if_a_later_value_has_the_wide_one(editor):
     config.set("PRICE", by_clinic(60, north=80, south=75), apply_at=at(4))
     review = ask(editor, if__0="clinic is north and staff")
-    assert "It brings back “north” (rule value: 80). It drops “north”" in text_of(review)
+    assert "go back to 80 for “north”. PRICE would not be 80 for “north”" in text_of(review)
 
 
 def test_new_name_keeps_its_value_if_a_later_change_gives_its_rule_another(editor):
@@ -154,7 +159,7 @@ def test_colleagues_who_save_at_the_same_time_can_keep_both(editor):
     form = changed(editor.form(PAGE), then__1="75")
     config.PRICE = by_clinic(60, north=85, south=70)
     conflict = editor.post(PAGE, form, 409)
-    assert "It brings back “north” (rule value: 80)." in text_of(conflict)
+    assert "PRICE would go back to 80 for “north”." in text_of(conflict)
     editor.send_again(conflict, choice__PRICE="both")
     assert prices() == (85, 75, 60)
 
