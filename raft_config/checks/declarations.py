@@ -2,19 +2,23 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Iterator, Mapping
 from typing import Final
 
 from django.core.checks import CheckMessage, Error, Info, Warning  # noqa: A004
 from django.core.exceptions import ValidationError
+from django.core.management import get_commands
 from django.urls import NoReverseMatch, reverse
 
 from .. import schema
+from .._hooks import hook
 from ..conf import RaftConfig, did_you_mean, name_of
 from ..conf.loader import wrong_targets
 from ..conf.site import admin_path, admin_sites, has_urls
 from ..exceptions import ConfigurationError
 from ..schema.callables import load_callable
+from ..schema.conditions.localized import LABELS
 from ..schema.declarative import declared_in, plain_attributes, registry
 from .base import Checks
 
@@ -109,6 +113,26 @@ def check_notify(config: RaftConfig) -> Iterator[CheckMessage]:
         except ConfigurationError as error:
             hint = "Give a callable, or the dotted path to one ('shop.audit.record')."
             yield Warning(str(error), hint=hint, id="raft_config.W047")
+
+
+@checks.add
+def check_attribute_names(config: RaftConfig) -> Iterator[CheckMessage]:
+    """E072: rules would use the built-in attribute instead of the project's."""
+    taken = [("WITHOUT_REQUEST", name) for name in LABELS if name in config.without_request]
+    if config.context and not _is_routine_command() and "node" in hook("names_from_context")():
+        taken.append(("CONTEXT", "node"))
+    for key, name in taken:
+        yield Error(
+            f"{name_of(key)} has the attribute {name!r}, but rules use the built-in one.",
+            hint="Give yours another name, and use that in the rules that mean it.",
+            id="raft_config.E072",
+        )
+
+
+def _is_routine_command() -> bool:
+    """A build, a test run or a cron job must not call CONTEXT, which may query or call a service."""
+    command = sys.argv[1] if len(sys.argv) > 1 else ""
+    return command in get_commands() and command not in ("check", "migrate", "runserver")
 
 
 @checks.add

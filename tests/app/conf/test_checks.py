@@ -11,6 +11,7 @@ from django.core.checks import WARNING, run_checks
 from django.core.management import call_command
 from django.db import connection, connections
 from django.db.backends.base.base import BaseDatabaseWrapper
+from django.utils import timezone
 from django.utils.module_loading import import_string
 
 from raft_config import tasks
@@ -192,6 +193,13 @@ A_SECRET = {"A": Setting("", secret=True)}
         ({"CLEAN": "no.such"}, ["E026"]),
         ({"CLEAN": "builtins.print"}, []),
         ({"CLEAN": 5}, ["E001"]),
+        ({"CONTEXT": lambda _request: {"Node": "leaf"}}, ["E072"]),
+        ({"CONTEXT": lambda _request: {"site": None, "tree_node": None}}, []),
+        ({"CONTEXT": lambda request: {"tenant": request.tenant}}, []),
+        ({"CONTEXT": "no.such"}, []),
+        ({"WITHOUT_REQUEST": {"trial": None}}, []),
+        ({"WITHOUT_REQUEST": {"Site": "shop.example"}}, ["E072"]),
+        ({"WITHOUT_REQUEST": ["trial"]}, ["E001"]),
         ({"SESSION": "no.such"}, ["E033"]),
         ({"SESSION": "requests.Session"}, []),
         ({"SESSION": 5}, ["E001"]),
@@ -209,6 +217,23 @@ A_SECRET = {"A": Setting("", secret=True)}
 def test_each_fault_of_a_declaration_has_an_id(ids, monkeypatch, changes, found):
     monkeypatch.setenv("RAFT_CONFIG_TEST_5", "5")
     assert ids({**CLUSTER, **changes}) == found
+
+
+@pytest.mark.parametrize(("command", "calls"), [("migrate", 1), ("clearsessions", 0), ("test", 0)])
+def test_context_is_called_only_by_some_commands_and_leaves_no_trace(
+    ids, monkeypatch, command, calls
+):
+    requests = []
+
+    def context(request):
+        requests.append(request)
+        timezone.activate("Asia/Tokyo")
+        return {}
+
+    monkeypatch.setattr("sys.argv", ["manage.py", command])
+    assert ids({**CLUSTER, "CONTEXT": context}) == []
+    assert len(requests) == calls
+    assert timezone.get_current_timezone_name() != "Asia/Tokyo"
 
 
 def test_files_need_the_urls_of_the_app(ids, settings):
