@@ -12,7 +12,7 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Any, ClassVar, Final
+from typing import Any, ClassVar, Final, TypeVar
 
 from django.utils import timezone
 
@@ -24,8 +24,10 @@ pin: Final[ContextVar[Any]] = ContextVar("raft_config_pinned", default=None)
 pin_here: Final = pin.get
 """For speed: Python is slower to call a method of an imported object."""
 
-_values_on: Callable[[Detour], Any] = hook("values_on")
-_edition_in: Callable[[Any], object] = hook("edition_in")
+_values_on_detour: Callable[[], Any] = hook("values_on_detour")
+_present_edition: Callable[[], object] = hook("present_edition")
+
+Result = TypeVar("Result")
 
 
 @dataclass(slots=True, eq=False)
@@ -49,12 +51,8 @@ class Detour:
     """Within `call_watched`: it gets the basis of the first read."""
     for_visitor: ClassVar[Mapping[str, Any]] = {}
 
-    @property
-    def at(self) -> float | None:
-        return None if self.block is None else self.block.at
-
     def get(self) -> Any:
-        return _values_on(self)
+        return _values_on_detour()
 
 
 def detour_here() -> Detour:
@@ -66,7 +64,7 @@ def detour_here() -> Detour:
 def other_time() -> float | None:
     """The time of the surrounding `reading_at`; None for the present."""
     here = pin.get()
-    return here.at if type(here) is Detour else None
+    return here.block.at if type(here) is Detour and here.block else None
 
 
 def read_time() -> datetime:
@@ -116,12 +114,21 @@ def _set_block(block: _Block | None) -> None:
     pin.set(Detour(here.version, block, here.bases) if is_needed else here.version)
 
 
+def call_without_detour(function: Callable[..., Result], *arguments: Any) -> Result:
+    """For code that loads values. A log handler or a query wrapper may read a setting meanwhile."""
+    here = pin.get()
+    if type(here) is not Detour:
+        return function(*arguments)
+    token = pin.set(here.version)
+    try:
+        return function(*arguments)
+    finally:
+        pin.reset(token)
+
+
 def read_basis() -> object:
     """Differs whenever a read might: at another time, after a change, or under an override."""
-    here = pin.get()
-    if type(here) is Detour:
-        return _edition_in(here.version), here.at
-    return _edition_in(here), None
+    return _present_edition(), other_time()
 
 
 def note_read() -> None:
@@ -131,7 +138,7 @@ def note_read() -> None:
         here.bases.append(read_basis())
 
 
-def call_watched(function: Callable[..., Any], *arguments: Any) -> tuple[Any, object]:
+def call_watched(function: Callable[..., Result], *arguments: Any) -> tuple[Result, object]:
     """Return the function's result, and the `read_basis` if it has read a setting or the time."""
     here = pin.get()
     bases: list[object] = []
