@@ -130,7 +130,7 @@ def check_attribute_names(config: RaftConfig) -> Iterator[CheckMessage]:
 
 
 def _is_routine_command() -> bool:
-    """A build, a test run or a cron job must not call CONTEXT, which may query or call a service."""
+    """A build, a test run or a cron job must not call CONTEXT, which may query or be slow."""
     command = sys.argv[1] if len(sys.argv) > 1 else ""
     return command in get_commands() and command not in ("check", "migrate", "runserver")
 
