@@ -24,6 +24,7 @@ RAFT_CONFIG = {
     "SETTINGS": {
         **DEMO["SETTINGS"],
         **{name: Setting("", "Written by the clients.", group="Test") for name in REGISTERS},
+        "PRICE": Setting(30, "Scheduled, while its rules are edited.", group="Test"),
     },
     "STATE_MACHINES": {
         "stock": "tests.system.faults.machines.InTable",
