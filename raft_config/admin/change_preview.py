@@ -185,7 +185,11 @@ def without_repetitions(consequences: Sequence[Consequence]) -> list[Consequence
     bars_are_complete = bool(bars) and all(0 < len(bar) < MAX_SPANS for bar in bars)
     shown = []
     overlaps = []
+    undone = {(one.name, one.at) for one in consequences if one.kind is ConsequenceKind.EDIT_UNDONE}
     for consequence in consequences:
+        is_overwritten = consequence.kind is ConsequenceKind.OVERWRITTEN
+        if is_overwritten and (consequence.name, consequence.at) in undone:
+            continue
         if consequence.kind in OVERLAP_WARNINGS:
             overlaps.append(consequence)
         elif bars_are_complete and consequence.kind in _IN_TIMELINE:
