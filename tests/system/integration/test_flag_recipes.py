@@ -242,6 +242,9 @@ def test_pages_and_tasks_follow_the_clock_of_the_site(follow, client):
     assert hours_with("LIVE_CHAT", friday) == list(range(9, 17))
     assert hours_with("LIVE_CHAT", friday + timedelta(days=1)) == []
     assert hours_with("NIGHT_BANNER", friday) == [0, 1, 2, 3, 4, 5, 22, 23]
+    ada = config.context(user=User(username="ada"))
+    open_hours = [hour for hour in range(24) if ada.at(friday.replace(hour=hour)).LIVE_CHAT]
+    assert open_hours == list(range(9, 17))
 
 
 def test_flag_follows_the_rules_and_the_switch_of_another(follow, client):
