@@ -87,7 +87,7 @@ def _section(entry: Entry) -> str:
         parts += [_declaration(entry, found), _docstring(found), _options(found)]
     parts.append(_example(heading))
 
-    members = {name: _find_member(found, name) for name in entry.members}
+    members = {name: found.all_members[name] for name in entry.members}
     attributes = [name for name, member in members.items() if not member.is_function]
     parts.append("\n".join(_attribute(found, name) for name in attributes))
     parts += [_method(entry, name, members[name]) for name in members if name not in attributes]
@@ -132,18 +132,9 @@ def _is_enum(found: Any) -> bool:
     return any(str(base).endswith("Enum") for base in found.bases)
 
 
-def _find_member(owner: Any, name: str) -> Any:
-    found = owner.all_members.get(name)
-    # Some methods of `config` are defined with an underscore, so that settings may have the name.
-    # Only type checkers see `context = _context`.
-    if found is None or (found.is_attribute and str(found.value) == f"_{name}"):
-        return owner.all_members[f"_{name}"]
-    return found
-
-
 def _attribute(owner: Any, name: str) -> str:
     """An item of a list."""
-    found = _find_member(owner, name)
+    found = owner.all_members[name]
     signature = f"{name} = {found.value}" if _is_enum(owner) else attribute_signature(found, name)
     text = " ".join(_docstring(found).split())
     if text:

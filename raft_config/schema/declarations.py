@@ -27,20 +27,15 @@ from .text import as_earlier_duration
 
 MAX_NAME_LENGTH: Final = 255
 RESERVED_NAMES: Final = frozenset(
-    {"acompare_and_set", "all", "aread", "areset", "as_dict", "aset", "aupdate"}
-    | {"compare_and_set", "get", "get_many", "is_overlaid", "latest", "meta", "offer"}
-    | {"pinned", "read", "reset", "set", "source", "update", "withdraw"}
+    {"all", "as_dict", "at", "base_value", "context", "get", "get_many", "latest", "pinned"}
+    | {"is_overlaid", "is_switched_off", "meta", "offer", "source", "withdraw"}
+    | {"read", "aread", "explain", "aexplain"}
+    | {"set", "aset", "update", "aupdate", "reset", "areset", "compare_and_set", "acompare_and_set"}
+    | {"add_items", "aadd_items", "remove_items", "aremove_items"}
+    | {"set_rule", "aset_rule", "remove_rule", "aremove_rule"}
+    | {"switch_off", "aswitch_off", "resume", "aresume", "revert", "arevert", "restore", "arestore"}
 )
 """The names of `config`'s own attributes, which settings cannot use."""
-
-LATER_METHODS: Final = frozenset(
-    {"context", "is_switched_off", "switch_off", "resume", "aswitch_off", "aresume"}
-    | {"explain", "restore", "revert", "aexplain", "arestore", "arevert"}
-    | {"add_items", "remove_items", "aadd_items", "aremove_items", "base_value"}
-    | {"at", "set_rule", "remove_rule", "aset_rule", "aremove_rule"}
-)
-"""Methods of `config` that a setting of the same name overrides, because a project may have
-declared it before the method existed. Each is defined as `_NAME`, and found by a descriptor."""
 
 _VARIABLE: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
 
@@ -173,7 +168,10 @@ def _check_name(name: str, places: Mapping[str, str]) -> None:
     if len(name) > MAX_NAME_LENGTH:
         raise SchemaError(f"has a name of more than {MAX_NAME_LENGTH} characters")
     if name in RESERVED_NAMES:
-        raise SchemaError("has a name that `config` needs for itself; write it in upper case")
+        raise SchemaError(
+            f"has a name that `config` needs for itself. Rename it, for example to {name.upper()}, "
+            f'and declare it with Setting(..., renamed_from="{name}") to keep what is stored'
+        )
 
 
 def _as_setting(declaration: object, config: RaftConfig) -> Setting:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from .declarations import LATER_METHODS, declared
+from .declarations import declared
 from .fields import are_lazy, choice_keys
 from .registry import type_of_kind
 from .setting import Setting
@@ -26,10 +26,7 @@ def stubs() -> str:
     lines = [_HEADER, *imports, "from typing import Any", ""]
     lines += ["from raft_config.live import DeclaredConfig", "", "class Declared(DeclaredConfig):"]
     for name, setting in settings.items():
-        attribute = f"    {name}: {types[name].replace(':', '.')}"
-        if name in LATER_METHODS:  # the setting overrides a method of the base class
-            attribute += "  # type: ignore[assignment, unused-ignore]"
-        lines.append(attribute)
+        lines.append(f"    {name}: {types[name].replace(':', '.')}")
         if help_text := str(setting.help_text):
             lines.append(f"    {help_text!r}")
     if not settings:

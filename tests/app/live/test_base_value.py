@@ -39,8 +39,3 @@ def test_it_ignores_a_switch_off_but_not_the_environment(monkeypatch, update_raf
 def test_unknown_name_is_refused():
     with pytest.raises(KeyError, match="There is no setting TAG;"):
         config.base_value("TAG")
-
-
-def test_setting_of_that_name_is_still_read(update_raft_config):
-    update_raft_config(SETTINGS={"base_value": Setting(3)})
-    assert config.base_value == 3

@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 import json
+import re
 import sys
 import time
 import timeit
 import traceback
-from datetime import timedelta
+from datetime import datetime, timedelta, timezone
 
 import pytest
+from django.core.management import call_command
+from django.core.management.base import SystemCheckError
 from django.db import connection
 from django.test.utils import CaptureQueriesContext
 from django.utils import translation
@@ -18,8 +21,8 @@ from django.utils.translation import gettext_lazy
 from raft_config import Conditional, config
 from raft_config.conf import get_config
 from raft_config.models import Node, StoredValue
-from raft_config.schema import Setting
-from raft_config.schema.declarations import LATER_METHODS, RESERVED_NAMES
+from raft_config.schema import Setting, declarations
+from raft_config.schema.declarations import RESERVED_NAMES
 from raft_config.storage.local.version_file import version_file_of
 
 from ...support.single_node import stop_periodic_check, store
@@ -198,7 +201,35 @@ def test_config_is_a_collection_of_names(node):
 
 def test_every_name_that_config_needs_is_reserved():
     own = {name for name in dir(type(config)) if not name.startswith("_")} - SETTINGS.keys()
-    assert own == RESERVED_NAMES | LATER_METHODS
+    assert own == RESERVED_NAMES
+
+
+@pytest.mark.parametrize("name", ["resume", "at"])
+def test_setting_with_the_name_of_a_method_is_renamed_as_the_check_says(
+    name, transactional_db, set_raft_config
+):
+    later = datetime(2999, 1, 1, tzinfo=timezone.utc)
+    with pytest.MonkeyPatch.context() as earlier_release:
+        earlier_release.setattr(declarations, "RESERVED_NAMES", frozenset())
+        set_raft_config(NODE_ID="a", SETTINGS={name: Setting(1)})
+        config.set(name, Conditional(2, {"user is ada": 3}))
+        config.set(name, 4, apply_at=later)
+
+    set_raft_config(NODE_ID="a", SETTINGS={name: Setting(1)})
+    with pytest.raises(SystemCheckError) as refusal:
+        call_command("check")
+    advice = re.search(r'for example to (\w+), .*renamed_from="(\w+)"', str(refusal.value))
+    new_name, former_name = advice.groups()
+
+    set_raft_config(NODE_ID="a", SETTINGS={new_name: Setting(1, renamed_from=former_name)})
+    call_command("check")
+    assert config[new_name] == 2
+    assert config.context(user="ada")[new_name] == 3
+    assert config.at(later)[new_name] == 4
+    call_command("raft_config", "stale", "--prune")
+    set_raft_config(NODE_ID="a", SETTINGS={new_name: Setting(1)})
+    assert config.context(user="ada").at(later)[new_name] == 3
+    assert config.at(later)[new_name] == 4
 
 
 # -- queries

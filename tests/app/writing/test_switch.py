@@ -232,11 +232,6 @@ def test_setting_that_became_a_secret_is_masked_and_can_be_resumed(declare):
     assert config.BANNER == "old"
 
 
-def test_project_may_have_a_setting_with_the_name_of_a_method(declare):
-    declare(resume=Setting("cv.pdf"))
-    assert config.resume == "cv.pdf"
-
-
 def test_several_settings_are_switched_in_one_change():
     def names_at(index):
         return {change.name for change in history.changes() if change.index == index}

@@ -8,7 +8,6 @@ from django.utils import timezone
 
 from raft_config import Conditional, Setting, config, history
 from raft_config.exceptions import ConflictError, HistoryUnavailableError, InvalidCommandError
-from raft_config.schema.type_stubs import stubs
 
 pytestmark = pytest.mark.usefixtures("deploy")
 
@@ -81,10 +80,3 @@ def test_wrong_call_changes_nothing():
     with transaction.atomic(), pytest.raises(InvalidCommandError, match="atomic"):
         config.restore(index)
     assert config.meta.index == index
-
-
-def test_setting_wins_over_a_method_of_the_same_name(deploy):
-    deploy(revert=Setting(1), restore=Setting(2), explain=Setting(3))
-    config.revert = 4
-    assert (config.revert, config.restore, config.explain) == (4, 2, 3)
-    assert "revert: int  # type: ignore[assignment" in stubs()

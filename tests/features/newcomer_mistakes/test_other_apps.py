@@ -14,8 +14,7 @@ from raft_config import Setting, Settings, config, signals
 from raft_config.checks import overrides
 from raft_config.compat import settings_at_start
 from raft_config.history.watcher import Watcher
-from raft_config.schema.declarations import LATER_METHODS
-from raft_config.testing import override_config
+from raft_config.schema.declarations import RESERVED_NAMES
 
 from .conftest import hints
 
@@ -118,17 +117,12 @@ def help_text(subject):
 
 
 def test_completion_and_help_have_every_method():
-    assert set(dir(config)) >= LATER_METHODS
+    assert set(dir(config)) >= RESERVED_NAMES
     text = help_text(config)
-    assert [name for name in LATER_METHODS if not re.search(rf" {name}\b.*\(", text)] == []
+    methods = RESERVED_NAMES - {"meta"}
+    assert [name for name in methods if not re.search(rf" {name}\b.*\(", text)] == []
     assert "read as a copy" in text
     assert "in every process" in help_text(signals.config_changed)
-
-
-def test_setting_wins_over_a_later_method_at_the_first_read(set_raft_config):
-    set_raft_config(SETTINGS={"resume": Setting("a.pdf")})
-    with override_config(resume="b.pdf"):
-        assert config.resume == "b.pdf"
 
 
 def test_help_of_the_command_names_the_folder_of_the_manual(monkeypatch):
@@ -159,7 +153,7 @@ def test_action_that_is_a_command_of_its_own_names_that_command(words, hint, cap
     assert hint in capsys.readouterr().err
 
 
-@pytest.mark.parametrize("method", ["set", "get", *sorted(LATER_METHODS)])
+@pytest.mark.parametrize("method", ["set", "get", "switch_off", "context"])
 def test_mock_of_a_method_is_led_to_the_class(method):
     advice = f'mock.patch.object(type(config), "{method}")'
     with pytest.raises(AttributeError, match=re.escape(advice)):
