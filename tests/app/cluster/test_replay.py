@@ -1,7 +1,6 @@
 """The first node is replaced, and its link drops while it replays the log of its time alone."""
 
 import json
-from contextlib import contextmanager
 
 import pytest
 
@@ -9,15 +8,13 @@ from raft_config import health
 from raft_config.checks.database_online import check_peers_are_the_members
 from raft_config.cluster.operate import recovery
 from raft_config.cluster.report import overview
-from raft_config.core.events import Drain
-from raft_config.core.state import NodeState
 from raft_config.exceptions import NotLeaderError
 from raft_config.exchange import export
 from raft_config.node.copies import Standing
 
 from ...support.peers import URLS, put
 from ..cli.conftest import run
-from .sites import IN_CLUSTER, OTHER, REAL, follow_first_advice, operate
+from .sites import IN_CLUSTER, OTHER, REAL, operate
 from .test_rebuilt import FIRST, await_one_cluster, joining, run_until
 
 SMALL_BATCHES = {"MAX_BATCH_ENTRIES": 3}
@@ -163,87 +160,6 @@ def test_founding_member_that_has_missed_the_start_is_still_advised_to_recover(s
     sites.run(4)
     assert late.state.is_replaying
     assert codes(sites, "c")[0] == "no-quorum"
-
-
-# -- a node that has split off under an earlier release
-
-
-@contextmanager
-def earlier_release():
-    with pytest.MonkeyPatch.context() as patched:
-        patched.setattr(NodeState, "is_replaying", False)
-        yield
-
-
-@pytest.fixture(params=[1, 40], ids=["shorter log", "longer log"])
-def split(without_a, request):
-    """Node a has elected itself, and has accepted changes. Its link works again."""
-    with earlier_release():
-        node = rejoin_and_cut_off(without_a, joining("a", member="b"))
-        with without_a.on("a"):
-            changes = [put("LIMIT", OTHER, f"apart {n}") for n in range(request.param)]
-            node.propose(changes, timeout_seconds=5)
-    heal(without_a)
-    without_a.run(8)
-    return without_a
-
-
-def test_the_others_report_a_node_that_has_split_off_and_name_the_way_back(split):
-    for node_id in "bc":
-        summary, finding = split.findings(node_id)
-        assert (summary.code, finding.code) == ("no-spare-voter", "split-off")
-        assert "raft_members remove a" in finding.remedy
-    assert follow_first_advice(split, "c")
-    await_one_cluster(split)
-
-
-def test_it_is_not_advised_for_a_recovery_even_if_its_log_looks_more_complete(split):
-    split.stop("c")
-    split.run(8)
-    with split.on("a") as node:  # it has been elected in one term after the other
-        for _ in range(5):
-            node.process(Drain(drained=True), Drain(drained=False))
-            split.skip(2)
-            node.tick()
-    assert node.state.last_log_term > split.running["b"].state.last_log_term
-
-    found = {finding.code: finding for finding in split.findings("b")}
-    assert {"no-quorum", "split-off"} <= found.keys()
-    assert not {"removed", "disagreement"} & found.keys()
-    assert "on node b" in found["no-quorum"].remedy
-    operate(split, "b", "raft_recover")
-    assert split.served()["b"] == REAL
-
-
-def test_it_is_not_reported_as_damaged(split):
-    leader = next(split.running[name] for name in "bc" if split.running[name].state.is_leader)
-    leader.journal.note("disagreement", subject="a")
-    assert codes(split, leader.node_id) == ["no-spare-voter", "split-off"]
-
-
-def test_its_other_values_at_the_same_index_accuse_no_healthy_node(without_a):
-    with earlier_release():
-        node = rejoin_and_cut_off(without_a, joining("a", member="b"))
-    without_a.stop("c")
-    missing = without_a.running["b"].state.last_applied - node.state.last_applied
-    with without_a.on("a"):
-        changes = [put("LIMIT", OTHER, f"apart {n}") for n in range(missing)]
-        node.propose(changes, timeout_seconds=5)
-    assert node.state.last_applied == without_a.running["b"].state.last_applied
-    assert "split-off" in codes(without_a, "b")
-    assert "disagreement" not in codes(without_a, "b")
-
-
-def test_permanent_learner_that_has_split_off_is_reported_too(without_a):
-    with earlier_release():
-        rejoin_and_cut_off(without_a, joining("a", member="b") | {"LEARNER": True})
-    heal(without_a)
-    without_a.run(8)
-    assert [codes(without_a, name) for name in "bc"] == [["no-spare-voter", "split-off"]] * 2
-
-
-def test_learner_that_is_catching_up_has_not_split_off(stuck):
-    assert "split-off" not in codes(stuck, "b") + codes(stuck, "c")
 
 
 def test_node_that_missed_how_the_cluster_shrank_to_a_learner_is_told_of_its_removal(without_a):

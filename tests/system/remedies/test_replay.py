@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 from pathlib import Path
 
@@ -76,7 +77,6 @@ def commands_of_the_manual() -> list[list[str]]:
     return [command.split() for command in re.findall(r"`manage\.py ([^`]+)`", section)]
 
 
-@pytest.mark.follows("split-off")
 def test_node_that_has_split_off_under_an_earlier_release_comes_back(without_a: Cluster) -> None:
     cut = start_with_cut_link(without_a, AS_IN_1_3_0)
     wait_for(lambda: without_a.agents["a"].ask()["leader"] == "a")
@@ -85,10 +85,9 @@ def test_node_that_has_split_off_under_an_earlier_release_comes_back(without_a: 
     configure_a(without_a)
     without_a.deploy("a")
 
-    remedy = await_remedy(without_a, "c", "split-off", "raft_members remove a")
-    assert "split-off" in refusal(without_a, "b", "raft_doctor")
-    history, *way_back = commands_of_the_manual()
+    assert json.loads(without_a.manage("a", "raft_status", "--json").stdout)["leader_id"] == "a"
+    history, remove, join = commands_of_the_manual()
     assert "made apart" in without_a.do("a", *history)
-    assert [" ".join(words) in remedy for words in way_back] == [True, True]
-    run_commands(without_a, remedy)
+    wait_for(lambda: without_a.manage("c", *remove, "--yes").returncode == 0)
+    run_commands(without_a, f"On node a: `manage.py {' '.join(join)} {url_of(without_a, 'c')}`")
     await_one_cluster(without_a, "new")

@@ -42,17 +42,6 @@ OTHER_CLUSTER: Final = error(
 """Each cluster accepts changes of its own, and they never mix. Do not run `raft_recover --join`
 before you know which settings are right: the node that joins gives up its own.
 """
-SPLIT_OFF: Final = error(
-    "split-off",
-    noop(
-        "Node %(node)s has elected itself while it was catching up, and runs apart from the "
-        "cluster. It has old settings, and the changes that were made on it never arrive here."
-    ),
-)
-"""Up to version 1.3.0, a replaced first node could do that. Take it out of your load balancer, and
-follow [the way back](../cluster/operations.md#a-replaced-node-runs-apart). Do not trust the doctor
-on that node, which finds nothing wrong, and do not let the other nodes join it.
-"""
 UNKNOWN_CHANGES: Final = error(
     "unknown-changes",
     noop("Node %(node)s has stored changes that the leader does not have."),
