@@ -26,7 +26,7 @@ def quick_commands():
     def cached_parser(command, prog_name, subcommand):
         # The default of --user comes from `getuser`, which a test may have replaced.
         surroundings = (get_language(), getpass.getuser, command._called_from_command_line)
-        key = (prog_name, subcommand, surroundings)
+        key = (prog_name, subcommand, command.action_names, surroundings)
         if key not in parsers:
             parsers[key] = create_parser(command, prog_name, subcommand)
         return parsers[key]

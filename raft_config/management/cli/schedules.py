@@ -21,11 +21,11 @@ from ...writing.planning.schedule_changes import plan_cancel, plan_edit, plan_en
 from .command import Subcommand, require_setting
 from .diffs import text_data, text_line
 from .terminal import Exit, Terminal, json_option, local_time, one_line, utc_time
+from .times import instant
 from .values import assigned_values, condition_options, with_given_conditions
 from .write_options import (
     answer_cancellation,
     catch_up,
-    instant,
     plan_options,
     write,
     write_plan,
