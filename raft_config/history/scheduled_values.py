@@ -19,6 +19,7 @@ from ..schema.sameness import is_same
 from ..state_machine import Rewrite, Scheduled, State, has_conditions, rewritten, text_key
 from ..state_machine.kept_rules import KEEPS_RULES, OWN_RULES, keeps_rules, mark_in, text_before
 from ..state_machine.schedule import is_planned
+from ..state_machine.switching import kept_text
 from .forecast import forecast
 
 
@@ -46,9 +47,8 @@ def with_rules(state: State, names: Collection[str] | None = None) -> State:
         plain.intersection_update(names)
     if not plain:
         return state
-    # Most settings have no rules at any time, and a long schedule is slow to forecast.
     part = _part_about(plain, state)
-    part = _part_about({name for name, text in part.texts() if has_conditions(text)}, part)
+    part = _part_about(_with_different_rules(part), part)
     rows = dict(state.scheduled)
     for event in forecast(part.values, part.scheduled.values(), now=0.0):
         row = rows.get(event.scheduled.schedule_id)
@@ -60,6 +60,17 @@ def with_rules(state: State, names: Collection[str] | None = None) -> State:
                 texts[name] = text + mark_in(texts[name])
         rows[row.schedule_id] = replace(row, values=texts)
     return State(state.values, scheduled=rows)
+
+
+def _with_different_rules(state: State) -> set[str]:
+    """The settings whose copies may be out of date. A long schedule is slow to forecast."""
+    texts = [(name, text) for row in state.scheduled.values() for name, text in row.values.items()]
+    texts += [(name, kept_text(state.text_of(name))) for name in dict(texts)]
+    rules = defaultdict(set)
+    for name, text in texts:
+        # The base value is stored last.
+        rules[name].add(text.rpartition('"value":')[0] if text and has_conditions(text) else "")
+    return {name for name in rules if len(rules[name]) > 1}
 
 
 def planned_texts(rows: Iterable[Scheduled]) -> Iterator[tuple[str, str]]:

@@ -7,14 +7,15 @@ is nothing but a rule, a launch would lift a ban. The admin asks its editor inst
 from __future__ import annotations
 
 import math
-from collections.abc import Collection, Sequence
-from typing import Any
+from collections.abc import Collection, Iterator
 
 from ...exceptions import InvalidCommandError, noop
 from ...history.forecast import Span, Timeline
 from ...history.states import may_be_scheduled, states_during
 from ...live.cache import latest
 from ...live.setting_state import SettingState
+from ...schema.conditions import parse_condition
+from ...schema.conditions.order import Rule
 from ...schema.sameness import is_same
 from ...state_machine import Command, has_conditions
 from ...state_machine.kept_rules import keeps_rules
@@ -31,9 +32,10 @@ def refuse_ending_rules_early(command: Command, names: Collection[str]) -> None:
         if not _may_have_temporary_rules(state, command):
             continue
         trial = run_trial(command, name, Present(stored, needs_timelines=False))
-        earlier_cuts = _cuts(trial.without, state.lasting)
-        for times, plain in _cuts(trial.timeline, state.lasting).items():
-            if times in earlier_cuts:
+        # An overlap that is there already was confirmed by an editor.
+        confirmed = {plain.start: until for plain, until in _cuts(trial.without, state.lasting)}
+        for plain, until in _cuts(trial.timeline, state.lasting):
+            if until <= confirmed.get(plain.start, 0):
                 continue
             if plain.schedule_id == trial.schedule_id:
                 problem = noop(
@@ -50,16 +52,18 @@ def refuse_ending_rules_early(command: Command, names: Collection[str]) -> None:
 
 def _may_have_temporary_rules(state: SettingState, command: Command) -> bool:
     """A quick test, which saves a calendar of offers a trial for each."""
-    temporary = [value.text for value, _end in state.running]
-    temporary += [change.sets.text for change in state.planned]
-    if command.expires_at and not keeps_rules(command.values[state.name]):
-        temporary.append(command.values[state.name])
+    own_text = command.values[state.name]
+    if command.expires_at and not keeps_rules(own_text):
+        temporary: list[str | None] = [own_text]
+    else:  # a value that lasts at least as long is only interrupted
+        until = command.expires_at or math.inf
+        temporary = [value.text for value, end in state.running if end.at < until]
+        temporary += [other.sets.text for other in state.planned if (other.until or 0) < until]
     return bool(temporary) and any(map(has_conditions, [state.lasting.text, *temporary]))
 
 
-def _cuts(timeline: Timeline, lasting: SettingState) -> dict[tuple[Any, Any], Span]:
-    """The plain values that end temporary rules early, by their start and the rules' own end."""
-    cuts = {}
+def _cuts(timeline: Timeline, lasting: SettingState) -> Iterator[tuple[Span, float]]:
+    """Each plain value that ends temporary rules early, and the end that those should have."""
     for temporary in timeline.plans:
         if not temporary.until or temporary.keeps_rules or temporary.state.rollout:
             continue
@@ -70,9 +74,8 @@ def _cuts(timeline: Timeline, lasting: SettingState) -> dict[tuple[Any, Any], Sp
             base_value = gap.state.value
             rules = _exceptions(temporary.state, base_value)
             if gap.keeps_rules and not is_same(rules, _exceptions(gap.state, base_value)):
-                cuts[gap.start, temporary.until] = gap
+                yield gap, temporary.until
                 break
-    return cuts
 
 
 def _permanent_at(span: Span, timeline: Timeline, lasting: SettingState) -> SettingState:
@@ -83,9 +86,16 @@ def _permanent_at(span: Span, timeline: Timeline, lasting: SettingState) -> Sett
     return lasting
 
 
-def _exceptions(state: SettingState, base_value: object) -> Sequence[tuple[str, Any]]:
-    """The rules without the last ones that give `base_value`, as for the testers of a launch."""
-    rules = list(state.cases)
-    while rules and is_same(rules[-1][1], base_value):
-        rules.pop()
-    return rules
+def _exceptions(state: SettingState, base_value: object) -> list[tuple[str, object]]:
+    """The rules, except those that make no difference, as for the testers of a launch."""
+    exceptions: list[Rule] = []
+    for text, value in reversed(state.cases):
+        rule = Rule(parse_condition(text), value)
+        is_shield = any(rule.competes_with(later, _may_be_list) for later in exceptions)
+        if is_shield or not is_same(value, base_value):
+            exceptions.insert(0, rule)
+    return [(str(rule.condition), rule.value) for rule in exceptions]
+
+
+def _may_be_list(attribute: str) -> bool:
+    return attribute != "user"

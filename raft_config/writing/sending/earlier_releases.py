@@ -15,6 +15,7 @@ from ...exceptions import InvalidCommandError, noop
 from ...history import records
 from ...history.scheduled_values import lacks_mark, planned_texts, with_rules
 from ...history.states import may_be_scheduled
+from ...live.setting_state import state_in
 from ...node.due_changes import Rehearsal
 from ...node.node import Node
 from ...schema import declared, present_name
@@ -65,6 +66,8 @@ def _refuse_outdating_copies(node: Node, machine: DatabaseMachine, command: AnyC
     if not peers:
         return
     state = machine.settings()
+    if isinstance(command, Command) and _ends_rollout(command, state):
+        return  # nothing may keep a guard from taking a harmful value back
     before = _outdated_copies(state)
     Rehearsal(state).apply(command)
     if names := {name for _id, name, _text in _outdated_copies(state) - before}:
@@ -74,6 +77,14 @@ def _refuse_outdating_copies(node: Node, machine: DatabaseMachine, command: AnyC
             "them first."
         )
         raise InvalidCommandError(problem, names=", ".join(sorted(names)), nodes=", ".join(peers))
+
+
+def _ends_rollout(command: Command, state: State) -> bool:
+    return any(
+        state_in(name, state.text_of(name)).rollout
+        and not state_in(name, command.values.get(name)).rollout
+        for name in (*command.values, *command.reset)
+    )
 
 
 def _outdated_copies(state: State) -> set[tuple[int, str, str | None]]:

@@ -11,8 +11,12 @@ from django.db import connections
 from django.utils import timezone
 
 from raft_config import Setting, approvals, config, proposals
-from raft_config.exceptions import AwaitingApprovalError, ConflictError, UnavailableError
+from raft_config.conf import get_config
+from raft_config.exceptions import AwaitingApprovalError, ConflictError
+from raft_config.history.watcher import watcher
 from raft_config.node.node import get_node
+from raft_config.process.refresher import refresher_of
+from raft_config.signals import config_changed
 from raft_config.writing.sending import delivery
 
 
@@ -114,8 +118,40 @@ def test_threads_that_each_set_a_temporary_value_need_one_entry_each():
     assert sorted(indexes) == list(range(first + 1, first + 9))
 
 
-def test_temporary_value_waits_for_its_turn_only_until_its_timeout():
-    with get_node().turn_of_temporary_values, ThreadPoolExecutor(1) as pool:
-        error = pool.submit(pause, timeout_seconds=0).exception()
-    assert isinstance(error, UnavailableError)
-    assert config.PAUSED is False
+@pytest.mark.parametrize(("subject", "seconds"), [("PAUSED", 0), ("PAGE_SIZE", 600)])
+def test_no_write_fails_for_want_of_a_turn(subject, seconds):
+    with get_node().turns.take(subject, 0), ThreadPoolExecutor(1) as pool:
+        pool.submit(pause, timeout_seconds=seconds).result(60)
+    assert config.PAUSED is True
+
+
+def test_receiver_runs_after_the_turn_so_that_another_thread_can_have_it():
+    def take_turn():
+        with get_node().turns.take("PAUSED", 600):
+            return True
+
+    def receiver(**_):
+        turns.append(pool.submit(take_turn).result(60))
+
+    turns = []
+    config_changed.connect(receiver)
+    watcher.listen()
+    refresher_of(get_config()).worker.remove(watcher._announce_if_changed)  # only the writer calls
+    with ThreadPoolExecutor(1) as pool:
+        config.set("PAUSED", True, expires_at=in_hours(1))
+    config_changed.disconnect(receiver)
+    assert turns == [True]
+
+
+def test_checked_changes_take_turns_once_one_has_been_overtaken(meanwhile):
+    def change(number):
+        try:
+            return config.set("PAGE_SIZE" if number % 2 else "MAX_ITEMS", 20, timeout_seconds=120)
+        finally:
+            connections.close_all()
+
+    meanwhile("MAX_ITEMS", 35)
+    first = config.set("PAGE_SIZE", 15)
+    with ThreadPoolExecutor(8) as pool:
+        indexes = pool.map(change, range(8))
+    assert sorted(indexes) == list(range(first + 1, first + 9))

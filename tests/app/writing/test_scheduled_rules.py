@@ -218,7 +218,8 @@ def test_it_takes_no_scheduled_rule_along_when_it_is_started_early(friday):
 @pytest.mark.parametrize(("end", "rules"), [(3, ADA), (5, {}), (None, {})])
 def test_it_copies_a_temporary_rule_only_if_it_ends_no_later(end, rules):
     config.set("FEE", Conditional(5, ADA), expires_at=at(4))
-    index = config.set("FEE", 7, apply_at=at(2), expires_at=at(end))
+    # A script would be refused, but an editor may confirm that the rule ends early.
+    index = config.set("FEE", 7, apply_at=at(2), expires_at=at(end), origin="admin")
     assert (scheduled_rules(), config.meta.index) == ([rules], index)
 
 
@@ -297,7 +298,7 @@ def test_own_rules_stay_although_the_setting_has_had_them_meanwhile():
 
 
 def test_temporary_rule_is_not_made_permanent(friday):
-    config.set("FEE", Conditional(5, ADA | BOB), expires_at=at(12))
+    config.set("FEE", Conditional(5, ADA | BOB), expires_at=at(12), origin="admin")
     assert last() == (7, ADA)
 
 
