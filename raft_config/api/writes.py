@@ -41,7 +41,8 @@ from ..writing.forecasting.dry_runs import catch_up_or_warn
 from ..writing.planning.list_edits import ListEdit, current_edit
 from ..writing.planning.plan import ChangePlan
 from ..writing.planning.schedule_changes import Cancellation
-from ..writing.sending.delivery import catch_up_to_plan, recording_writes
+from ..writing.sending.delivery import catch_up_to_plan
+from ..writing.sending.recorded_writes import recording_writes
 from . import answers, etags, inputs, problems
 from .base import SettingsView, uncached
 from .fields import StrictSerializer

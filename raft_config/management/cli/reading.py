@@ -10,9 +10,9 @@ from django.core.management.base import CommandError
 from django.utils.translation import gettext as _
 
 from ...exceptions import noop
-from ...history.values_at import pinned_at
 from ...live import config
 from ...live.explanation import Explanation, default_reason, described_visitor, explain
+from ...live.pins import pinned_at
 from ...live.value_set import Loaded
 from ...live.visitors import Visitor
 from ...schema import MASK, declared, groups

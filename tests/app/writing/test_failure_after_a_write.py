@@ -13,6 +13,7 @@ from raft_config.node.node import get_node
 from raft_config.rollouts.dismissals import DISMISSED
 from raft_config.state_machine import Bookmark, CombineParts, Command
 from raft_config.writing.sending import delivery
+from raft_config.writing.sending.recorded_writes import recording_writes
 
 from .test_retries import SOON, VERBS, ada, attempts_at, deploy, each_way, version
 
@@ -79,7 +80,7 @@ def test_a_command_exits_with_an_unknown_outcome(approval, deploy, ada):
 
 
 def test_a_record_of_the_package_is_not_a_change(deploy):
-    with delivery.recording_writes() as writes:
+    with recording_writes() as writes:
         delivery.send(Bookmark("an id", DISMISSED, "{}", 0))
     assert writes == []
 
