@@ -18,8 +18,7 @@ from ..schema.resolution import declared_salt
 from ..schema.sameness import is_same
 from ..state_machine import Rewrite, Scheduled, State, has_conditions, rewritten, text_key
 from ..state_machine.kept_rules import KEEPS_RULES, OWN_RULES, keeps_rules, mark_in, text_before
-from ..state_machine.schedule import is_planned
-from ..state_machine.switching import kept_text
+from ..state_machine.schedule import is_planned, is_request
 from .forecast import forecast
 
 
@@ -65,7 +64,7 @@ def with_rules(state: State, names: Collection[str] | None = None) -> State:
 def _with_different_rules(state: State) -> set[str]:
     """The settings whose copies may be out of date. A long schedule is slow to forecast."""
     texts = [(name, text) for row in state.scheduled.values() for name, text in row.values.items()]
-    texts += [(name, kept_text(state.text_of(name))) for name in dict(texts)]
+    texts += [(name, state.text_when_on(name)) for name in dict(texts)]
     rules = defaultdict(set)
     for name, text in texts:
         # The base value is stored last.
@@ -85,7 +84,7 @@ def _part_about(names: Collection[str], state: State) -> State:
     part = State({name: state.values[name] for name in names if name in state.values})
     for schedule_id, row in state.scheduled.items():
         texts = {name: text for name, text in row.values.items() if name in names}
-        if texts and not row.is_request:
+        if texts and not is_request(row):
             part.scheduled[schedule_id] = replace(row, values=texts)
     return part
 
