@@ -14,7 +14,7 @@ from ..cluster.report import status
 from ..conf import get_config
 from ..core.state import Leader
 from ..history.change_summary import Style, summarize
-from ..history.timeline_text import MAX_QUOTED, MAX_SPANS
+from ..history.timeline_text import MAX_QUOTED, MAX_SPANS, timeline_bar_segments
 from ..live.setting_state import state_in
 from ..schema import declared, display, label_of, labels_of
 from ..schema.differences import SAME
@@ -181,12 +181,16 @@ def without_repetitions(consequences: Sequence[Consequence]) -> list[Consequence
 
     A timeline bar replaces the sentences that say the same, and all overlaps share one warning.
     """
-    bars = [consequence.bar for consequence in consequences if consequence.timeline]
-    bars_are_complete = bool(bars) and all(0 < len(bar) < MAX_SPANS for bar in bars)
+    bars = {
+        place: timeline_bar_segments(consequence.timeline, consequence.wording, consequence.at)
+        for place, consequence in enumerate(consequences)
+        if consequence.timeline
+    }
+    bars_are_complete = bool(bars) and all(0 < len(bar) < MAX_SPANS for bar in bars.values())
     shown = []
     overlaps = []
     undone = {(one.name, one.at) for one in consequences if one.kind is ConsequenceKind.EDIT_UNDONE}
-    for consequence in consequences:
+    for place, consequence in enumerate(consequences):
         is_overwritten = consequence.kind is ConsequenceKind.OVERWRITTEN
         if is_overwritten and (consequence.name, consequence.at) in undone:
             continue
@@ -196,9 +200,9 @@ def without_repetitions(consequences: Sequence[Consequence]) -> list[Consequence
             continue
         elif not consequence.timeline:
             shown.append(consequence)
-        elif consequence.bar:
+        elif bars[place]:
             caption = label_of(consequence.name) if len(bars) > 1 else ""
-            shown.append(replace(consequence, text=caption))
+            shown.append(replace(consequence, text=caption, bar=bars[place]))
     if overlaps:
         text = " ".join(overlap.text for overlap in overlaps)
         shown.append(replace(overlaps[0], text=text))
@@ -221,12 +225,13 @@ class ChangePreview(EffectsInWords):
         self.plan = replace(plan, **period._asdict())
         self.period = period
         self.user = user
-        differences, consequences = self.plan.effects(user, WORDING, Present(stored))
+        self.effects = self.plan.effects(user, WORDING, Present(stored))
+        self.differences = self.effects.differences
+        consequences = list(self.effects.consequences)
         for place, consequence in enumerate(consequences):
             if consequence.kind is ConsequenceKind.END_DROPPED and not shows_end:
                 consequences[place] = replace(consequence, needs_review=True)
-        super().__init__(differences, consequences, period)
-        self.differences = differences
+        super().__init__(self.differences, consequences, period)
 
     def fingerprint(self, *more: object) -> str:
         """The fingerprint of a page that shows this preview, and `more`."""

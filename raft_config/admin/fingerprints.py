@@ -73,4 +73,4 @@ def _value_in(state: SettingState) -> tuple[str | None, str]:
 
 def _spans_of(timeline: Timeline) -> list[object]:
     spans = (*timeline.changes, *timeline.waiting)
-    return [(span.start, span.end, span.until, span.state.text) for span in spans]
+    return [(span.start, span.end, span.until, _value_in(span.state)) for span in spans]

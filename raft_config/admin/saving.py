@@ -34,7 +34,7 @@ from ..writing.planning.undo import can_undo
 from ..writing.sending.delivery import catch_up_to_plan
 from .approvers import who_can_approve
 from .base import PageAdmin
-from .change_preview import EffectsInWords, without_repetitions
+from .change_preview import ChangePreview, EffectsInWords, without_repetitions
 from .csrf import is_confirmation
 from .fingerprints import is_as_shown
 from .forms.why_and_when import CommentForm
@@ -77,6 +77,8 @@ class SavingView:
     """True if the page has inputs for values, and not only a button."""
     may_wait = True
     """False if this page's changes never become requests for approval."""
+    preview: ChangePreview | None = None
+    """The preview that this request has made. Saving its plan does not compute it again."""
     fixed_request_id = ""
     """A request id computed in advance, for a page whose object no longer exists after the save.
 
@@ -208,6 +210,8 @@ class SavingView:
             raise
 
     def _describe(self, plan: Writable | Replay) -> Effects:
+        if self.preview and plan is self.preview.plan:
+            return self.preview.effects
         return plan.effects(self.request.user, WORDING)
 
     def respond_to_retry(self, request_id: str) -> HttpResponseBase | None:

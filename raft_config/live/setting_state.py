@@ -33,7 +33,6 @@ from ..schema import (
 from ..schema.conditions import parse_condition
 from ..schema.conditions.phrases import has_long_list
 from ..schema.formatting import brief, written_text
-from ..schema.sameness import key_of
 from ..schema.stored_format import ROLLOUT, parse_cases, parse_typed, unknown_fields_in
 from ..schema.stored_values import Reading, read_stored, unreadable_rules
 from ..schema.strict_json import parse_json
@@ -225,7 +224,12 @@ class SettingState:
 
     def in_few_words(self, length: int) -> str:
         """`in_words`, cut to about `length` characters."""
-        return self.summary_of_lists(length) or shorten(self.in_words, length)
+        if summary := self.summary_of_lists(length):
+            return summary
+        if self.setting and self.cases and not (self.problem or self.setting.is_secret):
+            first_cases = self.cases[: 1 + length // 4]  # no rule takes fewer than four characters
+            return shorten(display(self.setting, Conditional(self.value, first_cases)), length)
+        return shorten(self.in_words, length)
 
     def summary_of_lists(self, length: int) -> str:
         """Who gets which value, if cutting `in_words` to `length` might cut a name; else ""."""
@@ -273,7 +277,7 @@ class SettingState:
         if not self.value_text:
             return self.value_text
         try:
-            return key_of(parse_cases(self.value_text))
+            return repr(parse_cases(self.value_text))
         except SchemaError:  # written by a later release
             return self.value_text
 

@@ -11,14 +11,15 @@ import math
 from collections import Counter, defaultdict
 from collections.abc import Collection, Hashable, Iterable, Iterator, Mapping
 from dataclasses import replace
-from itertools import groupby, product
+from functools import cached_property
+from itertools import groupby, product, repeat
 from typing import Any, Final, NamedTuple, TypeVar
 
 from .conditions import Clause, Condition, Conditional
 from .conditions.comparisons import text_of
 from .conditions.conditional import EXACT
 from .conditions.operators import EQUALITIES, NAMING
-from .sameness import key_of
+from .sameness import key_of, keys_of
 
 T = TypeVar("T")
 
@@ -57,6 +58,8 @@ class Parts(dict[Key, ValuePart]):
         rules = _numbered(_parts_of_rules(whole))
         self.sequences[RULES] = [(*RULES, key) for key in rules]
         self.update(zip(self.sequences[RULES], rules.values(), strict=True))
+        self._keys = set(self)  # a set keeps their hashes
+        self._contents = {(key, part.content) for key, part in self.items() if part.content}
 
     def _add_value(self, key: Key, value: Any, name: str | None = None) -> None:
         if isinstance(value, dict):
@@ -65,19 +68,22 @@ class Parts(dict[Key, ValuePart]):
                 self._add_value((*key, inner_name), inner, str(inner_name))
         elif isinstance(value, list):
             self[key] = ValuePart("list", value, name)
-            items = {
-                (*key, item_key): ValuePart("", item) for item_key, item in _items(value).items()
-            }
-            self.update(items)
+            item_keys = [(*key, item_key) for item_key in _items(value)]
+            self.update(zip(item_keys, map(ValuePart, repeat(""), value), strict=True))
             if self._has_order:
-                self.sequences[key] = list(items)
+                self.sequences[key] = item_keys
         else:
             self[key] = ValuePart(key_of(value), value, name)
 
+    @cached_property
+    def distinct_items(self) -> frozenset[str]:
+        """The `key_of` of each item, if the base value is a list."""
+        return frozenset(keys_of(self.whole.value))
+
     def differences(self, other: Parts) -> set[Key]:
         """The parts that only one of the two versions has, or that are not the same in both."""
-        keys = self.keys() ^ other.keys()
-        keys |= {key for key in self.keys() - keys if self[key].content != other[key].content}
+        keys = self._keys ^ other._keys
+        keys.update(key for key, _content in self._contents ^ other._contents)
         for key in self.sequences.keys() & other.sequences.keys():
             if self.order_of(key, keys) != other.order_of(key, keys):
                 keys.add((*key, ORDER))
@@ -128,7 +134,9 @@ def _numbered(pairs: Iterable[tuple[Hashable, T]]) -> dict[Hashable, T]:
 
 
 def _items(items: list[Any]) -> dict[Hashable, Any]:
-    return _numbered((key_of(item), item) for item in items)
+    keys = keys_of(items)
+    unique: dict[Hashable, Any] = dict(zip(zip(keys, repeat(1)), items, strict=True))
+    return unique if len(unique) == len(items) else _numbered(zip(keys, items, strict=True))
 
 
 def _list_in(condition: Condition) -> Clause | None:

@@ -9,7 +9,7 @@ These functions also take a `Conditional`, whose salt does not count, a rule, or
 from __future__ import annotations
 
 import datetime as dt
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from contextlib import suppress
 from typing import Any, Final
 
@@ -33,6 +33,11 @@ def is_equal(first: Any, second: Any) -> bool:
 def key_of(value: Any) -> str:
     """A string that only the same values have in common, for a set or a dict. Never show it."""
     return repr(_comparable(value))
+
+
+def keys_of(items: Collection[Any]) -> list[str]:
+    """`key_of` for each item. It is quick for a long list of names or ids."""
+    return list(map(repr if is_flat(items) else key_of, items))
 
 
 def _comparable(value: Any) -> Any:
