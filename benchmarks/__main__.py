@@ -13,7 +13,7 @@ MEASUREMENTS = (
     *("beside.engine --rounds 2", "many_settings --repeat 3"),
     *("other_times", "other_times --scheduled 1000 --past 10000"),
     *("failover --when resting --kills 2", "failover --when unasked --kills 1", "idle"),
-    "own_celery",
+    *("scheduled_saves", "own_celery"),
     # Without these arguments, the old sites take half an hour or more, and 15 GB of disk.
     "growth --sites list --nodes 3 --changes 700",
 )

@@ -1,7 +1,8 @@
 """The processor time of a page with 30 settings and 5 flags, beside constance with waffle.
 
 Each site is a new project in a process of its own (`page_site`), and they take turns. Django's WSGI
-or ASGI application is called without a server. The time of Redis itself is not counted.
+or ASGI application is called without a server. The time of Redis itself is not counted. The view
+"kept" is the sync one, with a database connection that stays open as with `CONN_MAX_AGE = None`.
 """
 
 from __future__ import annotations
@@ -46,7 +47,7 @@ CONSTANCE_DATABASE_CACHE_BACKEND = "default"
 BASELINE = "Django alone"
 APP = "raft_config"
 RIVAL = "constance and waffle, memory"
-CASES = ("sync anonymous", "sync logged-in", "async anonymous", "async logged-in")
+CASES = ("sync anonymous", "sync logged-in", "kept logged-in", "async anonymous", "async logged-in")
 
 
 class Cost(NamedTuple):

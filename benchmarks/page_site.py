@@ -20,6 +20,7 @@ from django.apps import apps
 from django.core.handlers.asgi import ASGIHandler
 from django.core.handlers.wsgi import WSGIHandler
 from django.core.management import call_command
+from django.db import connection as site_connection
 from django.db.backends.signals import connection_created
 from django.http import HttpRequest, HttpResponse
 from django.urls import path
@@ -159,6 +160,14 @@ def set_up() -> dict[str, str]:
     return {"anonymous": SHARE_COOKIES, "logged-in": f"{SHARE_COOKIES}; sessionid={session}"}
 
 
+def keep_connection(*, is_kept: bool) -> None:
+    """Django reads `CONN_MAX_AGE` when it connects."""
+    max_age = None if is_kept else 0
+    if site_connection.settings_dict["CONN_MAX_AGE"] != max_age:
+        site_connection.settings_dict["CONN_MAX_AGE"] = max_age
+        site_connection.close()
+
+
 def main() -> None:
     """Answer each line "VIEW VISITOR COUNT" with the seconds and connections per request."""
     cookies = set_up()
@@ -171,13 +180,14 @@ def main() -> None:
         opened.append(connection.alias)
 
     def get(view: str, visitor: str) -> bytes:
-        if view == "sync":
-            return get_with_wsgi(wsgi, cookies[visitor])
-        return loop.run_until_complete(get_with_asgi(asgi, cookies[visitor]))
+        if view == "async":
+            return loop.run_until_complete(get_with_asgi(asgi, cookies[visitor]))
+        return get_with_wsgi(wsgi, cookies[visitor])
 
     connection_created.connect(note_connection)
     for line in sys.stdin:
         view, visitor, count = line.split()
+        keep_connection(is_kept=view == "kept")
         opened.clear()
         begun_at = time.process_time()
         pages = [get(view, visitor) for _ in range(int(count))]

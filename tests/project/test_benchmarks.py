@@ -23,6 +23,7 @@ SHORT_RUNS = (
     "page --rounds 1 --requests 2",
     "regions",
     "request --rounds 2 --requests 2",
+    "scheduled_saves --rounds 1 --rules 3 --items 10 --scheduled 2",
     "start --starts 1",
     "ticks --seconds 0.01",  # less than any driver needs to start
     "writes --rounds 2 --writes 2",
