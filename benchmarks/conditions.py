@@ -104,8 +104,8 @@ urlpatterns = [path("<name>", page)]
 def rows() -> Mapping[str, timeit.Timer | Repeated]:
     """Each way to ask, once set up."""
     from raft_config import Conditional, config  # noqa: PLC0415 - Django is set up by now
-    from raft_config.live.visiting import visiting  # noqa: PLC0415
-    from raft_config.live.visitors import Visitor  # noqa: PLC0415
+    from raft_config.live.visitor.visiting import visiting  # noqa: PLC0415
+    from raft_config.live.visitor.visitors import Visitor  # noqa: PLC0415
 
     config.set(FLAG, Conditional(value=False, when={"staff": True, "10 %": True}))
     config.set(CONTEXT_FLAG, Conditional(value=False, when={"customer is 7": True}))

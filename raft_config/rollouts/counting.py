@@ -21,8 +21,8 @@ from django.http import HttpRequest, HttpResponseBase
 
 from .._hooks import hook
 from ..live.setting_state import state_in
-from ..live.visiting import served_visitor
-from ..live.visitors import VISITOR_COOKIE, RequestVisitor, Visitor
+from ..live.visitor.visiting import served_visitor
+from ..live.visitor.visitors import VISITOR_COOKIE, RequestVisitor, Visitor
 from ..process.forks import on_fork
 from ..schema import Conditional
 from ..schema.conditions.conditional import VisitorFacts

@@ -2,7 +2,7 @@
 
 import-linter keeps the packages in their layers. This covers single modules too, and what it cannot
 see: dotted strings, and the names of lazy packages. Imports for type checkers count only
-for `live.visitors`, on which every read depends.
+for `live.visitor.visitors`, on which every read depends.
 """
 
 import ast
@@ -81,20 +81,22 @@ def test_package_has_no_import_cycle():
 
 def test_visitors_are_in_no_cycle_of_live_even_for_type_checkers():
     imports = {}
-    for path in (Path(raft_config.__file__).parent / "live").glob("*.py"):
+    root = Path(raft_config.__file__).parents[1]
+    for path in (root / "raft_config/live").rglob("*.py"):
+        package = ".".join(path.relative_to(root).parent.parts)
         nodes = ast.walk(ast.parse(path.read_text("utf-8")))
-        origins = [origin for _name, origin in imported_names(nodes, "raft_config.live")]
-        imports[f"raft_config.live.{path.stem}"] = {origin.rpartition(".")[0] for origin in origins}
+        origins = [origin for _name, origin in imported_names(nodes, package)]
+        imports[f"{package}.{path.stem}"] = {origin.rpartition(".")[0] for origin in origins}
 
     reached = set()
-    pending = set(imports["raft_config.live.visitors"])
+    pending = set(imports["raft_config.live.visitor.visitors"])
     while pending:
         module = pending.pop()
         reached.add(module)
         pending |= imports.get(module, set()) - reached
 
-    assert "raft_config.live.attributes" in reached
-    assert "raft_config.live.visitors" not in reached
+    assert "raft_config.live.visitor.attributes" in reached
+    assert "raft_config.live.visitor.visitors" not in reached
 
 
 @pytest.mark.parametrize(

@@ -9,7 +9,7 @@ from django.test import RequestFactory
 
 from raft_config import config
 from raft_config.background.rollout_supervisor import SUPERVISE_SECONDS, supervise_once
-from raft_config.live.visitors import VISITOR_COOKIE
+from raft_config.live.visitor.visitors import VISITOR_COOKIE
 from raft_config.middleware import settings_for_visitor
 from raft_config.node.node import get_node
 from raft_config.rollouts.counting import Counts

@@ -23,7 +23,7 @@ from raft_config.exceptions import AwaitingApprovalError, InvalidCommandError, S
 from raft_config.flags import add_to_flag, remove_from_flag
 from raft_config.live.cache import latest
 from raft_config.live.flags import evaluate
-from raft_config.live.visitors import Visitor
+from raft_config.live.visitor.visitors import Visitor
 from raft_config.models import Change, PlanRecord, ScheduledChange
 from raft_config.node.node import get_node
 from raft_config.notify.messages import waiting_messages

@@ -8,10 +8,10 @@ from typing import Final
 from django.utils.formats import number_format
 from django.utils.translation import gettext as _
 
-from ...live.attributes import USER_ATTRIBUTES
 from ...live.explanation import Explanation, failed_clause, visitor_name
-from ...live.lookup import rules_before_decision
-from ...live.visitors import Visitor
+from ...live.inspecting.lookup import rules_before_decision
+from ...live.visitor.attributes import USER_ATTRIBUTES
+from ...live.visitor.visitors import Visitor
 from ...schema.conditions import Clause, Condition
 from ...schema.conditions.comparisons import text_of
 from ...schema.conditions.conditional import values_in

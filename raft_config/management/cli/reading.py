@@ -14,7 +14,7 @@ from ...live import config
 from ...live.explanation import Explanation, default_reason, described_visitor, explain
 from ...live.pins import pinned_at
 from ...live.value_set import Loaded
-from ...live.visitors import Visitor
+from ...live.visitor.visitors import Visitor
 from ...schema import MASK, declared, groups
 from ...schema.formatting import json_value
 from .command import Subcommand, one_version, require_setting

@@ -15,8 +15,8 @@ from django.apps import apps
 from django.core.exceptions import FieldError, ValidationError
 from django.db.models import Q, QuerySet
 
-from ...live.attributes import user_model
-from ...live.visible_accounts import accounts_for
+from ...live.inspecting.visible_accounts import accounts_for
+from ...live.visitor.attributes import user_model
 
 MAX_GROUPS: Final = 1000
 """With more groups, the admin has no menu of them, and their names are typed."""

@@ -16,12 +16,12 @@ from django.utils.translation import gettext as _
 
 from ...exceptions import ConfigurationError, SchemaError
 from ...history.states import current_states
-from ...live.attribute_checks import attribute_names
-from ...live.attributes import ATTRIBUTES
 from ...live.cache import latest
-from ...live.segment_uses import SegmentUse, conditions_of, uses_of
+from ...live.inspecting.attribute_checks import attribute_names
+from ...live.inspecting.segment_uses import SegmentUse, conditions_of, uses_of
+from ...live.inspecting.visible_accounts import accounts_for
 from ...live.setting_state import SettingState, state_in
-from ...live.visible_accounts import accounts_for
+from ...live.visitor.attributes import ATTRIBUTES
 from ...schema import Conditional, shorten
 from ...schema.conditions import Condition
 from ...schema.conditions.conditional import EXACT, SHARE, WAFFLE_COOKIE

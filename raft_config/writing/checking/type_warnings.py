@@ -16,8 +16,8 @@ from typing import Any, Final
 
 from django.utils.translation import gettext as _
 
-from ...live.attribute_checks import evaluated_example, example_attributes
-from ...live.attributes import ATTRIBUTES
+from ...live.inspecting.attribute_checks import evaluated_example, example_attributes
+from ...live.visitor.attributes import ATTRIBUTES
 from ...schema.conditions import Clause
 from ...schema.conditions.comparisons import is_in_order, is_time
 from ...schema.conditions.operators import EQUALITIES, ORDERS

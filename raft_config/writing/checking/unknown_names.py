@@ -12,7 +12,7 @@ from django.utils.formats import number_format
 from django.utils.translation import gettext as _
 
 from ...history.timeline_text import Wording
-from ...live.visible_accounts import accounts_for
+from ...live.inspecting.visible_accounts import accounts_for
 from ...schema import shorten
 from ...schema.conditions.conditional import EXACT
 from ...schema.conditions.phrases import short_list

@@ -12,10 +12,10 @@ from django.core.exceptions import ValidationError
 
 from ...exceptions import InvalidCommandError, noop
 from ...history.states import current_state, segment_uses
-from ...live.attributes import user_model
 from ...live.cache import latest
 from ...live.setting_state import SettingState
 from ...live.tracebacks import hides_secrets
+from ...live.visitor.attributes import user_model
 from ...schema import Setting
 from ...schema.conditions.segments import NamedList
 from ...schema.strict_json import is_flat, plain_value

@@ -11,8 +11,12 @@ from django.core.exceptions import ValidationError
 from django.utils.translation import gettext as _
 
 from ...exceptions import InvalidCommandError, noop
-from ...live.attribute_checks import check_attributes, evaluated_example, example_attributes
-from ...live.attributes import ATTRIBUTES
+from ...live.inspecting.attribute_checks import (
+    check_attributes,
+    evaluated_example,
+    example_attributes,
+)
+from ...live.visitor.attributes import ATTRIBUTES
 from ...schema import Conditional, shorten
 from ...schema.conditions import Condition, parse_condition
 from ...schema.conditions.checks import is_same_condition

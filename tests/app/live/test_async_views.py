@@ -21,7 +21,7 @@ from django.utils.functional import SimpleLazyObject
 from raft_config import Conditional, Setting, compat, config
 from raft_config.conf.problem_log import OngoingProblems
 from raft_config.exceptions import UnavailableError
-from raft_config.live import hand_over
+from raft_config.live.visitor import hand_over
 from raft_config.middleware import settings_for_visitor
 from raft_config.testing import override_config
 

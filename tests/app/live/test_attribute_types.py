@@ -12,7 +12,7 @@ from django.core.files.base import File
 from django.utils.functional import SimpleLazyObject, lazystr
 
 from raft_config.exceptions import SchemaError
-from raft_config.live.visitors import Visitor
+from raft_config.live.visitor.visitors import Visitor
 from raft_config.schema.conditions import operands, parse_condition
 from raft_config.schema.conditions.checks import distinct_conditions
 

@@ -21,7 +21,7 @@ from raft_config import Conditional, config, history
 from raft_config.conf import get_config
 from raft_config.exceptions import InvalidImportError
 from raft_config.exchange import import_export
-from raft_config.live.visitors import VISITOR_COOKIE
+from raft_config.live.visitor.visitors import VISITOR_COOKIE
 from raft_config.middleware import settings_for_visitor
 from raft_config.models import StoredValue
 from raft_config.node.raft import raft_node

@@ -15,9 +15,9 @@ from django.utils.functional import SimpleLazyObject
 from rest_framework.decorators import api_view
 
 from raft_config import Conditional, Setting, config
-from raft_config.live.change_detection import MAX_ITEMS, DeepFingerprint, Fingerprint
 from raft_config.live.flags import FlagVisitor, evaluate
-from raft_config.live.visitors import current_visitor
+from raft_config.live.visitor.change_detection import MAX_ITEMS, DeepFingerprint, Fingerprint
+from raft_config.live.visitor.visitors import current_visitor
 from raft_config.middleware import settings_for_visitor
 from raft_config.testing import override_config
 
@@ -191,5 +191,5 @@ def test_attribute_that_another_thread_adds_during_a_check_is_a_change(monkeypat
         user.plan = "gold"
         return first is not second
 
-    monkeypatch.setattr("raft_config.live.change_detection.is_not", interrupted_comparison)
+    monkeypatch.setattr("raft_config.live.visitor.change_detection.is_not", interrupted_comparison)
     assert fingerprint.has_changed()

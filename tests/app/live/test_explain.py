@@ -10,7 +10,7 @@ from django.contrib.auth.models import User
 
 from raft_config import Conditional, Setting, config
 from raft_config.live.cache import latest
-from raft_config.live.visiting import for_everybody
+from raft_config.live.visitor.visiting import for_everybody
 from raft_config.schema import MASK
 from raft_config.testing import override_config
 

@@ -638,7 +638,7 @@ def test_refused_request_may_be_passed_to_the_same_class_without_a_flag():
 
 
 def test_response_is_kept_back_if_drf_does_not_call_the_hook(monkeypatch):
-    monkeypatch.setattr("raft_config.live.api_views.on_api_request", lambda *_: nullcontext())
+    monkeypatch.setattr("raft_config.adapters.api_views.on_api_request", lambda *_: nullcontext())
     serve(in_urls(Api, unchanged, unchanged))
     assert [visit(Token=name).status_code for name in ("ada", "bob")] == [200, 404]
 

@@ -10,7 +10,7 @@ from django.test import RequestFactory
 from raft_config import Conditional, Setting, config
 from raft_config.conf.problem_log import OngoingProblems
 from raft_config.flags import flag_is_active
-from raft_config.live import visitors
+from raft_config.live.visitor import visitors
 from raft_config.middleware import settings_for_visitor
 from raft_config.testing import override_config
 

@@ -8,7 +8,7 @@ from django.http import HttpResponse
 from django.test import RequestFactory
 
 from raft_config import config, rollouts
-from raft_config.live.visitors import VISITOR_COOKIE
+from raft_config.live.visitor.visitors import VISITOR_COOKIE
 from raft_config.middleware import settings_for_visitor
 from raft_config.rollouts.clients import client_of
 from raft_config.rollouts.rates import visitors

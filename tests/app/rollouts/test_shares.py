@@ -8,7 +8,7 @@ import pytest
 
 from raft_config import Conditional
 from raft_config.live.rollout import Rollout, Step
-from raft_config.live.visitors import Visitor
+from raft_config.live.visitor.visitors import Visitor
 from raft_config.rollouts.shares import (
     chance_of,
     suggested_conditions,

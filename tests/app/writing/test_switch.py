@@ -15,7 +15,7 @@ from raft_config import Conditional, config, history, rollouts
 from raft_config.exceptions import InvalidCommandError, InvalidImportError
 from raft_config.exchange.import_export import export, plan_import
 from raft_config.live.explanation import explain
-from raft_config.live.visitors import Visitor
+from raft_config.live.visitor.visitors import Visitor
 from raft_config.node.node import get_node
 from raft_config.schema import Setting, display_text
 from raft_config.signals import config_changed

@@ -5,8 +5,8 @@ from django.contrib.auth.models import User
 from django.db import connection
 from django.test.utils import CaptureQueriesContext
 
-from raft_config.live.account_lists import Accounts
-from raft_config.live.visible_accounts import limited_to
+from raft_config.live.inspecting.account_lists import Accounts
+from raft_config.live.inspecting.visible_accounts import limited_to
 from raft_config.writing.checking import accounts
 
 USERS = [f"user{number}" for number in range(100)]

@@ -6,7 +6,7 @@ import re
 
 import requests
 
-from raft_config.live.visitors import VISITOR_COOKIE
+from raft_config.live.visitor.visitors import VISITOR_COOKIE
 
 BREAD, EGGS = 1, 2
 

@@ -10,7 +10,7 @@ import requests
 
 from benchmarks.nodes import wait_for
 from demo_site import processes
-from raft_config.live.visitors import VISITOR_COOKIE
+from raft_config.live.visitor.visitors import VISITOR_COOKIE
 from tests.system.e2e.growing import Cluster
 
 from .diagnosis import await_remedy, run_commands

@@ -11,10 +11,10 @@ from __future__ import annotations
 from contextlib import AbstractContextManager
 from typing import Any, Final
 
-from ..compat import authenticate, is_api_request, is_refusal_by_test
-from ..conf import get_config
-from ..exceptions import UnavailableError
-from ..schema import Conditional
+from ...compat import authenticate, is_api_request, is_refusal_by_test
+from ...conf import get_config
+from ...exceptions import UnavailableError
+from ...schema import Conditional
 from .attributes import own_attributes
 from .visitors import (
     Everybody,
@@ -93,7 +93,7 @@ def value_for_visitor(name: str, conditional: Conditional) -> Any:
 
 def value_for_unknown_visitor(conditional: Conditional, error: UnavailableError) -> Any:
     """Raise the error, unless the caller has to work with the base value: see `missing_values`."""
-    from .missing_values import refuse_read  # noqa: PLC0415 - a healthy process never needs it
+    from ..missing_values import refuse_read  # noqa: PLC0415 - a healthy process never needs it
 
     cause = error.__cause__
     is_test_without_database = isinstance(cause, Exception) and is_refusal_by_test(cause)

@@ -18,7 +18,7 @@ from typing import Any, Final
 from django.db.models import Model
 from django.utils.functional import LazyObject
 
-from ..compat import lazy_target, loaded_relations, loaded_session, project_context_values
+from ...compat import lazy_target, loaded_relations, loaded_session, project_context_values
 from .api_requests import wrapping_api_requests
 
 MAX_ITEMS: Final = 500

@@ -48,7 +48,7 @@ from rest_framework.views import APIView
 from ..compat import authenticate
 from ..conf.problem_log import OngoingProblems
 from .api_dispatch import leads_to_initial
-from .api_requests import on_api_request
+from .api_hooks import on_api_request
 
 logger = logging.getLogger("raft_config")
 

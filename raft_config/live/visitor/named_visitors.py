@@ -13,11 +13,11 @@ from typing import Any, Final
 
 from django.http import HttpRequest
 
-from ..compat import is_user_of
-from ..conf import get_config
-from ..schema import Conditional
-from ..schema.conditions.conditional import ALL, SHARE, WAFFLE_COOKIE, Condition
-from ..schema.sameness import is_same
+from ...compat import is_user_of
+from ...conf import get_config
+from ...schema import Conditional
+from ...schema.conditions.conditional import ALL, SHARE, WAFFLE_COOKIE, Condition
+from ...schema.sameness import is_same
 from .attributes import NoValueError
 from .exclusions import case_skipping_missing
 from .visitors import NestedVisitor, Visitor, current_visitor, dummy_request, examples_from

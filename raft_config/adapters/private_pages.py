@@ -12,7 +12,7 @@ from django.template.response import SimpleTemplateResponse
 from django.utils.cache import get_cache_key, patch_cache_control
 
 from ..compat import is_awaited_by_cache, keep_from_cache
-from .visiting import served_visitor
+from ..live.visitor.visiting import served_visitor
 
 logger = logging.getLogger("raft_config")
 

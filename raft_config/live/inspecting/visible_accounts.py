@@ -15,9 +15,9 @@ from typing import Any, Final
 
 from django.apps import apps
 
-from .. import permissions
+from ... import permissions
+from ..visitor.attributes import user_model
 from .account_lists import NO_ACCOUNTS, Accounts, all_accounts
-from .attributes import user_model
 
 _limit: Final[ContextVar[Callable[[], Accounts] | None]] = ContextVar(
     "raft_config_accounts", default=None

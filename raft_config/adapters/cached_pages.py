@@ -22,7 +22,7 @@ which guests never look up. Visitors with a session get it only if no guest has 
 The pages are stored, although they differ between visitors, or an editor's rule would take the
 cache from a busy site. So would `Vary: Cookie`, which also misses the rules on other headers.
 
-`compat.wrap_cache_middleware` calls `fetch_page` and `store_page`.
+`cache_hooks.wrap_cache_middleware` calls `fetch_page` and `store_page`.
 """
 
 from __future__ import annotations
@@ -50,17 +50,17 @@ from ..conf.isolation import wants_hints
 from ..conf.loader import session_cookie_name
 from ..conf.problem_log import OngoingProblems
 from ..exceptions import UnavailableError
+from ..live.detours import other_time
+from ..live.pins import current
+from ..live.reader import Reader
+from ..live.visitor.attributes import USER_ATTRIBUTES, is_logged_in
+from ..live.visitor.named_visitors import UserOfRequest
+from ..live.visitor.page_memory import PageVisitor, Read, Search
+from ..live.visitor.visiting import served_visitor, visiting
+from ..live.visitor.visitors import RequestVisitor, current_visitor
 from ..schema import Conditional, SchemaError, declared
 from ..schema.conditions.conditional import SHARE
 from ..schema.sameness import is_same
-from .attributes import USER_ATTRIBUTES, is_logged_in
-from .detours import other_time
-from .named_visitors import UserOfRequest
-from .page_memory import PageVisitor, Read, Search
-from .pins import current
-from .reader import Reader
-from .visiting import served_visitor, visiting
-from .visitors import RequestVisitor, current_visitor
 
 logger = logging.getLogger("raft_config")
 

@@ -16,8 +16,8 @@ from django.db import connections, router
 from django.db.models import ManyToManyField
 from django.utils.functional import LazyObject
 
-from ..compat import lazy_target
-from ..process.connections import is_stock
+from ...compat import lazy_target
+from ...process.connections import is_stock
 
 
 class _Query(NamedTuple):

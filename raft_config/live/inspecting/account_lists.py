@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from django.db.models import QuerySet
 
-from .attributes import user_model
+from ..visitor.attributes import user_model
 
 
 @dataclass(frozen=True, slots=True)

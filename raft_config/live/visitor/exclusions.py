@@ -12,10 +12,10 @@ from __future__ import annotations
 
 from typing import Any
 
-from ..schema import Conditional
-from ..schema.conditions.conditional import Clause, Condition, VisitorFacts
-from ..schema.conditions.operators import HAS_VALUE, NEGATIONS
-from ..schema.sameness import is_same
+from ...schema import Conditional
+from ...schema.conditions.conditional import Clause, Condition, VisitorFacts
+from ...schema.conditions.operators import HAS_VALUE, NEGATIONS
+from ...schema.sameness import is_same
 from .attributes import NoValueError
 
 Missing = dict[str, NoValueError]

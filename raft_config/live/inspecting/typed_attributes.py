@@ -16,12 +16,12 @@ from uuid import UUID
 from django.conf.locale import LANG_INFO
 from django.core.exceptions import ValidationError
 
-from ..conf.loader import site_languages
-from ..conf.translation import localized_message
-from ..exceptions import InvalidCommandError, noop
-from ..schema.conditions.comparisons import parse_duration_operand
-from ..schema.conditions.conditional import Clause, values_in
-from ..schema.text import (
+from ...conf.loader import site_languages
+from ...conf.translation import localized_message
+from ...exceptions import InvalidCommandError, noop
+from ...schema.conditions.comparisons import parse_duration_operand
+from ...schema.conditions.conditional import Clause, values_in
+from ...schema.text import (
     parse_boolean,
     parse_decimal,
     parse_float,
@@ -29,9 +29,9 @@ from ..schema.text import (
     read_datetime,
     read_time,
 )
+from ..visitor.attributes import ATTRIBUTES, language_spellings
+from ..visitor.visitors import Visitor
 from .attribute_checks import evaluated_example, example_attributes
-from .attributes import ATTRIBUTES, language_spellings
-from .visitors import Visitor
 
 _PARSERS: Final[dict[type, Callable[[str], Any]]] = {
     int: parse_decimal,  # the sum of an empty basket is the int 0

@@ -16,8 +16,8 @@ from typing import Any, Final
 from django.http import HttpRequest, HttpResponseBase, StreamingHttpResponse
 from django.utils.cache import get_max_age, has_vary_header
 
-from .detours import pin
-from .visitors import RequestVisitor, Visitor, current_visitor
+from ..live.detours import pin
+from ..live.visitor.visitors import RequestVisitor, Visitor, current_visitor
 
 _NOT_SHARED: Final = frozenset({"private", "no-store", "no-cache"})
 _SHARED: Final = frozenset({"public", "s-maxage"})

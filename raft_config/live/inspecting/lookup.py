@@ -13,11 +13,11 @@ from typing import Any
 
 from django.utils.translation import gettext as _
 
-from ..schema import Conditional
-from ..schema.conditions import Condition
-from .attributes import NoValueError, ProjectAttributes
-from .explanation import Explanation, Verdict, explain, with_visible_lists
-from .visitors import Visitor
+from ...schema import Conditional
+from ...schema.conditions import Condition
+from ..explanation import Explanation, Verdict, explain, with_visible_lists
+from ..visitor.attributes import NoValueError, ProjectAttributes
+from ..visitor.visitors import Visitor
 
 logger = logging.getLogger("raft_config")
 

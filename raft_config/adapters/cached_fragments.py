@@ -14,7 +14,7 @@ A fragment gets no copies as a page does, because its text is the only place for
 Nothing is added to the key or to the stored text. So purging, other template engines and code that
 reads the cache itself work as they do without the app.
 
-`compat.wrap_cache_tag` calls `render_fragment`.
+`cache_hooks.wrap_cache_tag` calls `render_fragment`.
 """
 
 from __future__ import annotations
@@ -29,8 +29,8 @@ from django.template import Context, Node
 from ..compat import cache_node_parts, cache_node_with, scope_of, with_scope
 from ..conf.isolation import wants_hints
 from ..conf.problem_log import OngoingProblems
-from .detours import other_time
-from .visitors import fragment_reads
+from ..live.detours import other_time
+from ..live.visitor.visitors import fragment_reads
 
 logger = logging.getLogger("raft_config")
 

@@ -12,8 +12,8 @@ from typing import Any, Final, Protocol
 
 from django.http import HttpRequest
 
-from ..compat import is_user_of
-from ..schema import Conditional
+from ...compat import is_user_of
+from ...schema import Conditional
 
 _ON_REQUEST: Final = "_raft_config_page"
 """On a request whose page will be cached: a weak reference to its memory, for other threads."""

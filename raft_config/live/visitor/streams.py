@@ -17,8 +17,8 @@ from django.db import connections
 from django.db.backends.base.base import BaseDatabaseWrapper
 from django.http import HttpRequest
 
-from ..conf.problem_log import OngoingProblems
-from ..process.connections import is_stock
+from ...conf.problem_log import OngoingProblems
+from ...process.connections import is_stock
 
 logger = logging.getLogger("raft_config")
 

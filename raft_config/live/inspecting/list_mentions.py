@@ -12,10 +12,10 @@ from typing import Final
 from django.apps import apps
 from django.core.exceptions import ValidationError
 
-from ..schema import present_name, setting_of
-from ..schema.conditions import Clause
-from ..schema.conditions.operators import EQUALITIES
-from .attributes import user_model
+from ...schema import present_name, setting_of
+from ...schema.conditions import Clause
+from ...schema.conditions.operators import EQUALITIES
+from ..visitor.attributes import user_model
 
 _MENTION: Final = re.compile(
     r"(?i:(?:in|on|listed|contained|included|a|any|one|member|part|of|the|named|list|segment)\s+)*"

@@ -17,12 +17,12 @@ from django.core.exceptions import PermissionDenied
 from django.db import Error as DatabaseFailure
 from django.http import Http404, HttpRequest
 
-from ..compat import has_same_rows
-from ..conf.site import reachable_admin_sites
-from ..models import StoredValue
-from ..storage.write_faults import is_outage
+from ...compat import has_same_rows
+from ...conf.site import reachable_admin_sites
+from ...models import StoredValue
+from ...storage.write_faults import is_outage
+from ..visitor.visiting import served_visitor
 from .account_lists import NO_ACCOUNTS, Accounts, all_accounts
-from .visiting import served_visitor
 
 logger = logging.getLogger("raft_config")
 

@@ -35,16 +35,16 @@ from django.core.exceptions import SynchronousOnlyOperation
 from django.db import DEFAULT_DB_ALIAS, connections
 from django.db.transaction import TransactionManagementError
 
-from ..compat import (
+from ...compat import (
     adopt_context,
     call_apart_from_event_loop,
     has_own_sync_thread,
     missing_asgiref_names,
 )
-from ..conf.isolation import connection_belongs_to_test, waits_longer
-from ..conf.problem_log import OngoingProblems
-from ..process.connections import has_pool, own_connection, own_connections
-from ..process.threads import Call, has_green_threads, start_thread, wait
+from ...conf.isolation import connection_belongs_to_test, waits_longer
+from ...conf.problem_log import OngoingProblems
+from ...process.connections import has_pool, own_connection, own_connections
+from ...process.threads import Call, has_green_threads, start_thread, wait
 from .streams import StreamGuard
 
 logger = logging.getLogger("raft_config")
