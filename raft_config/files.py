@@ -18,7 +18,7 @@ from django.views.decorators.http import require_safe
 from .conf import get_config
 from .models import FileContent
 from .schema.files import content_type_of
-from .schema.pictures import PICTURE_TYPES
+from .schema.value_types.pictures import PICTURE_TYPES
 
 PASSIVE: Final = re.compile(
     r"text/(plain|css|csv|calendar|markdown|vtt)|application/(pdf|json|manifest\+json)"

@@ -17,8 +17,8 @@ from ..history.change_summary import Style, summarize
 from ..history.timeline_text import MAX_QUOTED, MAX_SPANS, timeline_bar_segments
 from ..live.setting_state import state_in
 from ..schema import declared, display, label_of, labels_of
-from ..schema.differences import SAME
-from ..schema.wording import isolated
+from ..schema.showing.differences import SAME
+from ..schema.showing.wording import isolated
 from ..state_machine import Value
 from ..writing.forecasting.consequences import OVERLAP_WARNINGS, Consequence, ConsequenceKind
 from ..writing.forecasting.differences import Difference

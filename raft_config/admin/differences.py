@@ -11,7 +11,7 @@ from django.utils.translation import gettext as _
 from django.utils.translation import ngettext
 
 from ..history.change_summary import Style
-from ..schema.differences import MARKS, NEW, OLD, SAME, Part, shortened
+from ..schema.showing.differences import MARKS, NEW, OLD, SAME, Part, shortened
 
 MAX_DIFFERENCES: Final = 20
 

@@ -10,7 +10,7 @@ from ..schema import label_of, present_name, setting_of
 from ..schema.conditions import Condition
 from ..schema.conditions.operators import NEGATIONS
 from ..schema.conditions.phrases import audience
-from ..schema.wording import isolated
+from ..schema.showing.wording import isolated
 
 _MARK: Final = "\0"
 """It encloses a list's name until the sentence is split. No value or rule can contain it."""

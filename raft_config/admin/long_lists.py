@@ -15,9 +15,9 @@ from django.utils.formats import number_format
 from django.utils.translation import gettext as _
 
 from ..schema import Setting, display
-from ..schema.differences import NEW, OLD, SAME, Part
-from ..schema.formatting import counted, size_in_words
-from ..schema.list_changes import ListChange
+from ..schema.lists.list_changes import ListChange
+from ..schema.showing.differences import NEW, OLD, SAME, Part
+from ..schema.showing.formatting import counted, size_in_words
 from .rule_lines import MAX_UNSCROLLED
 
 MAX_WHOLE: Final = 80

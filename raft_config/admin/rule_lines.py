@@ -11,7 +11,7 @@ from django.utils.translation import gettext_lazy
 
 from ..history.comparison import DisplayValue, RuleKey, Side, edited_rules, splitter_for
 from ..schema.conditions.phrases import phrase
-from ..schema.differences import NEW, OLD, SAME, Part, difference
+from ..schema.showing.differences import NEW, OLD, SAME, Part, difference
 from .differences import inline_difference
 
 LineKind = Literal["same", "added", "removed", "changed", "moved"]

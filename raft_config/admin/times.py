@@ -9,8 +9,8 @@ from django.utils.timezone import get_current_timezone, get_current_timezone_nam
 from django.utils.translation import gettext as _
 
 from .._time import datetime_at
-from ..schema.text import clock
-from ..schema.wording import isolated
+from ..schema.showing.wording import isolated
+from ..schema.typed_input.text import clock
 
 
 def moment(at: float | None) -> datetime | None:

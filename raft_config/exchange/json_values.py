@@ -11,7 +11,7 @@ from typing import Any
 
 from ..live.setting_state import SettingState
 from ..schema import Conditional
-from ..schema.formatting import json_value
+from ..schema.showing.formatting import json_value
 
 
 def is_sent_back(state: SettingState, sent: object) -> bool:

@@ -21,12 +21,12 @@ from django.utils.translation import gettext as _
 from ..conf.translation import localized_message
 from ..exceptions import InvalidImportError
 from ..schema import Conditional, SchemaError, Setting, present_names, resolve, shorten
-from ..schema.list_input import from_variable, takes_items
-from ..schema.list_syntax import in_quotes_if_needed, is_json
+from ..schema.lists.list_input import from_variable, takes_items
+from ..schema.lists.list_syntax import in_quotes_if_needed, is_json
 from ..schema.stored_format import require_known_form, salt_in
 from ..schema.stored_values import marked_as_stored
 from ..schema.strict_json import require_json, too_deep
-from ..schema.text import is_typed_seconds
+from ..schema.typed_input.text import is_typed_seconds
 
 EXPORT_FORMAT: Final = 1
 

@@ -19,8 +19,8 @@ from django.utils.translation import gettext as _
 
 from ..conf.translation import localized_message
 from ..exceptions import InvalidImportError
-from ..schema.size import most_items, require_room_for_items
 from ..schema.strict_json import MAX_JSON_DEPTH, too_deep
+from ..schema.typed_input.size import most_items, require_room_for_items
 from .settings_file import GivenValue, SettingsFile, collect_values, settings_in
 
 _WORDS: Final = {"true": True, "false": False, "null": None, "~": None, "": None}

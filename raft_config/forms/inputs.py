@@ -19,10 +19,10 @@ from django.utils.timezone import is_aware, now
 
 from ..schema import Setting
 from ..schema.constance import StringSetting
-from ..schema.fields import add_missing_choices
-from ..schema.kinds import BUILTIN
 from ..schema.stored_format import UnreadableValue
-from ..schema.text import read_duration
+from ..schema.typed_input.fields import add_missing_choices
+from ..schema.typed_input.text import read_duration
+from ..schema.value_types.kinds import BUILTIN
 from .datetime_field import LocalDateTimeField
 from .media import is_editor, stand_in
 from .own_widgets import (

@@ -7,7 +7,7 @@ from typing import Any, Final
 from django.utils.translation import gettext as _
 
 from ..schema.conditions.phrases import short_list
-from ..schema.list_changes import ListChange
+from ..schema.lists.list_changes import ListChange
 
 MAX_NAMED: Final = 20
 MAX_CHARACTERS: Final = 1000

@@ -14,12 +14,12 @@ from django import forms
 from ..live.setting_state import SettingState
 from ..schema import Conditional, SchemaError, Setting
 from ..schema.encryption import token_of
-from ..schema.fields import add_missing_choices
-from ..schema.formatting import plain_in_words
-from ..schema.kinds import BUILTIN, ITEM_KINDS, json_text, loaded_items
-from ..schema.list_syntax import in_quotes_if_needed
-from ..schema.masking import reveals_unknown
+from ..schema.lists.list_syntax import in_quotes_if_needed
+from ..schema.showing.formatting import plain_in_words
+from ..schema.showing.masking import reveals_unknown
 from ..schema.stored_format import UnreadableValue, parse_cases
+from ..schema.typed_input.fields import add_missing_choices
+from ..schema.value_types.kinds import BUILTIN, ITEM_KINDS, json_text, loaded_items
 from ..state_machine import has_conditions
 from .wrapped_fields import JSONTextField
 

@@ -18,20 +18,20 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_lazy
 
 from ..schema import SchemaError, Setting, shorten
-from ..schema.item_types import NUMBERS, Items
-from ..schema.kinds import json_text
-from ..schema.list_input import without_empty_word
-from ..schema.list_syntax import is_json
-from ..schema.list_text import ListText, at_line
-from ..schema.size import require_room_for_json
+from ..schema.lists.item_types import NUMBERS, Items
+from ..schema.lists.list_input import without_empty_word
+from ..schema.lists.list_syntax import is_json
+from ..schema.lists.list_text import ListText, at_line
 from ..schema.strict_json import parse_json, plain_value, validation_error
-from ..schema.text import (
+from ..schema.typed_input.size import require_room_for_json
+from ..schema.typed_input.text import (
     amount_and_unit,
     parse_decimal,
     parse_lines,
     seconds_in,
     write,
 )
+from ..schema.value_types.kinds import json_text
 
 MAX_ROWS: Final = 20
 MAX_HINT: Final = 200

@@ -27,12 +27,21 @@ from ..schema import MASK, Setting, display, shorten
 from ..schema.conditions import Clause, Condition
 from ..schema.conditions.conditional import quoted_operand
 from ..schema.conditions.phrases import audience, phrase, quoted_if_word, short_list
-from ..schema.differences import NEW, OLD, SAME, Part, Splitter, difference, shortened, words_in
-from ..schema.formatting import count_remark, counted
-from ..schema.list_changes import ListChange
-from ..schema.list_phrases import few_items
-from ..schema.list_text import ListText
+from ..schema.lists.list_changes import ListChange
+from ..schema.lists.list_phrases import few_items
+from ..schema.lists.list_text import ListText
 from ..schema.sameness import is_same
+from ..schema.showing.differences import (
+    NEW,
+    OLD,
+    SAME,
+    Part,
+    Splitter,
+    difference,
+    shortened,
+    words_in,
+)
+from ..schema.showing.formatting import count_remark, counted
 from .comparison import (
     MAX_SHORT,
     DisplayValue,

@@ -14,11 +14,11 @@ from ..live.setting_state import SettingState
 from ..schema import Conditional, Setting, for_everybody, setting_of
 from ..schema.conditions import Condition
 from ..schema.conditions.phrases import phrase
-from ..schema.differences import Splitter, items_in, words_in
 from ..schema.encryption import token_of
-from ..schema.formatting import written_text
-from ..schema.list_changes import ListChange
+from ..schema.lists.list_changes import ListChange
 from ..schema.sameness import key_of
+from ..schema.showing.differences import Splitter, items_in, words_in
+from ..schema.showing.formatting import written_text
 
 MAX_COMPARED_RULES: Final = 20
 """How many old rules an edited one is compared with, to keep the time linear."""

@@ -8,8 +8,8 @@ from typing import Any
 
 from ..live.setting_state import state_in
 from ..schema import MASK, Conditional, own, setting_of
-from ..schema.formatting import written_text
-from ..schema.masking import revealing_unknown
+from ..schema.showing.formatting import written_text
+from ..schema.showing.masking import revealing_unknown
 from ..schema.stored_format import UnreadableValue
 from ..state_machine import Record, is_internal
 

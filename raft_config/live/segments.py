@@ -11,8 +11,8 @@ from ..conf.problem_log import OngoingProblems
 from ..schema import Conditional, SchemaError
 from ..schema.conditions.comparisons import UNREADABLE
 from ..schema.conditions.segments import NamedList, bind
-from ..schema.kinds import loaded_items
 from ..schema.stored_format import parse_typed
+from ..schema.value_types.kinds import loaded_items
 
 logger = logging.getLogger("raft_config")
 

@@ -32,11 +32,11 @@ from ..schema import (
 )
 from ..schema.conditions import parse_condition
 from ..schema.conditions.phrases import has_long_list
-from ..schema.formatting import brief, written_text
+from ..schema.showing.formatting import brief, written_text
+from ..schema.showing.wording import without_isolation
 from ..schema.stored_format import ROLLOUT, parse_cases, parse_typed, unknown_fields_in
 from ..schema.stored_values import Reading, read_stored, unreadable_rules
 from ..schema.strict_json import parse_json
-from ..schema.wording import without_isolation
 from ..state_machine import (
     ChangeRequest,
     Note,

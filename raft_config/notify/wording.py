@@ -11,7 +11,7 @@ from ..history.change_summary import Style, summarize
 from ..history.comparison import shown_items
 from ..live.setting_state import state_in
 from ..schema import display, display_text, setting_of, shorten
-from ..schema.formatting import count_remark
+from ..schema.showing.formatting import count_remark
 
 WIDTHS_PER_LINE: Final = 4
 NARROWING: Final = 5

@@ -46,7 +46,7 @@ from django.utils.translation import override
 
 from .. import schema  # submodules load on first use, not when settings.py is imported
 from ..exceptions import SchemaError, noop
-from .masking import MASK, without_value
+from .showing.masking import MASK, without_value
 from .stored_format import (
     ROLLOUT,
     UnreadableValue,
@@ -156,7 +156,7 @@ class DeclaredType(Generic[T]):
     def checks_items(self) -> bool:
         """Whether the type declares its items, as `list[int]` does.
 
-        Other settings can be read without importing `schema.item_types`.
+        Other settings can be read without importing `schema.lists.item_types`.
         """
         return self._item_type is not None and self.items.is_declared
 
@@ -168,7 +168,7 @@ class DeclaredType(Generic[T]):
     def shape(self) -> schema.shapes.Shape | None:
         """The types within a dict or a list of dicts; None for any JSON. Raises SchemaError.
 
-        Other settings can be read without importing `schema.shapes`.
+        Other settings can be read without importing `schema.value_types.shapes`.
         """
         if self._value_type is not None:
             return schema.shapes.declared_shape(self._value_type)

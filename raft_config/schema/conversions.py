@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final
 
-from .kinds import BUILTIN
-from .text import write
+from .typed_input.text import write
+from .value_types.kinds import BUILTIN
 
 # Durations and instants are missing, because a number has no unit, and a day has no time.
 _CONVERTS_FROM: Final[Mapping[str, tuple[str, ...]]] = {

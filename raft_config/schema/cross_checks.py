@@ -19,9 +19,9 @@ from ..conf import get_config, name_of
 from .conditions import Conditional, for_everybody
 from .declarations import declared
 from .declarative import Settings, attributes, registry
-from .masking import without_value
 from .resolution import own
 from .sameness import key_of
+from .showing.masking import without_value
 from .stored_format import UnreadableValue
 
 Values = Mapping[str, Any]

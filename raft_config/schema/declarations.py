@@ -19,11 +19,11 @@ from ..conf import RaftConfig, get_config, name_of
 from ..exceptions import ConfigurationError, SchemaError
 from .constance import fieldset_groups, fieldset_problems, file_kind, named_field, setting_of_tuple
 from .declarative import Settings, attributes, declared_in, registry
-from .fields import are_lazy
-from .form_fields import cleaned_if_valid, is_factory
 from .setting import Setting
 from .strict_json import has_translation
-from .text import as_earlier_duration
+from .typed_input.fields import are_lazy
+from .typed_input.form_fields import cleaned_if_valid, is_factory
+from .typed_input.text import as_earlier_duration
 
 MAX_NAME_LENGTH: Final = 255
 RESERVED_NAMES: Final = frozenset(

@@ -10,8 +10,8 @@ from django import forms
 from ..conf import close_match
 from ..exceptions import ConfigurationError
 from .declarations import declared, present_names
-from .form_fields import is_factory, sample_field
 from .setting import Setting
+from .typed_input.form_fields import is_factory, sample_field
 
 
 def setting_name(flag: str) -> str:

@@ -14,9 +14,9 @@ from contextlib import suppress
 from typing import Any, Final
 
 from .conditions import Conditional
-from .kinds import PYTHON_TYPES
-from .registry import kinds_for_class
 from .strict_json import is_flat, plain_value
+from .value_types.kinds import PYTHON_TYPES
+from .value_types.registry import kinds_for_class
 
 _EPOCH: Final = dt.datetime(1970, 1, 1, tzinfo=dt.timezone.utc)
 

@@ -18,7 +18,7 @@ from django.utils.translation import override
 
 from .. import schema  # submodules load on first use, not when settings.py is imported
 from .codec import Cleaner, FieldFactory, T, Text
-from .masking import MASK
+from .showing.masking import MASK
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack

@@ -130,7 +130,7 @@ def rule_problems(given: Any) -> list[str]:
 def rule_problem(condition: str, value: Any) -> str:
     """Say why readers skip this rule, which must be one of `unreadable_rules`."""
     from ..conf.translation import localized_message  # noqa: PLC0415 - only for display
-    from .shortening import shorten  # noqa: PLC0415 - likewise
+    from .showing.shortening import shorten  # noqa: PLC0415 - likewise
 
     facts = {"condition": shorten(condition, 60)}
     if parse_condition(condition).is_readable:

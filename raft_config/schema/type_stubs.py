@@ -5,9 +5,9 @@ from __future__ import annotations
 import re
 
 from .declarations import declared
-from .fields import are_lazy, choice_keys
-from .registry import type_of_kind
 from .setting import Setting
+from .typed_input.fields import are_lazy, choice_keys
+from .value_types.registry import type_of_kind
 
 _HEADER = '''\
 """Made by `manage.py raft_config stubs`. Declare settings, and make it again; do not edit it."""

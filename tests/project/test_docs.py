@@ -23,10 +23,11 @@ from django.test import Client, RequestFactory, override_settings
 
 from benchmarks import fast_settings
 from raft_config import Conditional, config, context_processors
-from raft_config.schema import Setting, registry
+from raft_config.schema import Setting
 from raft_config.schema.conditions import operators
 from raft_config.schema.declarative import registry as classes
-from raft_config.schema.kinds import BUILTIN
+from raft_config.schema.value_types import registry
+from raft_config.schema.value_types.kinds import BUILTIN
 from raft_config.signals import config_changed
 from tools.public_names import PAGES as REFERENCE_PAGES
 

@@ -4,7 +4,8 @@ from unittest import mock
 
 import pytest
 
-from raft_config.schema import declarative, registry
+from raft_config.schema import declarative
+from raft_config.schema.value_types import registry
 
 
 @pytest.fixture(autouse=True)

@@ -20,7 +20,7 @@ from ...schema.conditions import Clause, Condition, parse_condition
 from ...schema.conditions.operators import ORDERS, TEXTS, pattern_of
 from ...schema.stored_format import StoredCondition, reworded
 from ...schema.strict_json import parse_json, validation_error
-from ...schema.text import parse_decimal
+from ...schema.typed_input.text import parse_decimal
 
 IF: Final = "if-"
 BLANK: Final = "__number__"

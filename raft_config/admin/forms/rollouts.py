@@ -19,7 +19,7 @@ from ...live.setting_state import SettingState
 from ...rollouts import changes
 from ...rollouts.shares import suggested_conditions
 from ...schema import Conditional, Setting
-from ...schema.text import parse_decimal, seconds_in
+from ...schema.typed_input.text import parse_decimal, seconds_in
 from .condition_field import BLANK, IF, ConditionField, row_numbers
 from .why_and_when import CommentForm
 

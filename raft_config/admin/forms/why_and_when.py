@@ -14,7 +14,7 @@ from django.utils.translation import gettext_lazy as _
 from ..._time import MAX_TIMESTAMP
 from ...forms.bound_field import NeverRequiredBoundField
 from ...models import MAX_COMMENT_CHARACTERS
-from ...schema.fields import DateTimeField
+from ...schema.typed_input.fields import DateTimeField
 
 NOW: Final = "now"
 LATER: Final = "later"

@@ -29,9 +29,9 @@ from ...rollouts.dismissals import TAKE_BACK_SECONDS, is_dismissed
 from ...rollouts.progress import RolloutStatus, status
 from ...schema import Conditional, Setting, display, display_text, label_of, shorten
 from ...schema.conditions.phrases import phrase
-from ...schema.formatting import counted
-from ...schema.list_changes import ListChange
-from ...schema.list_phrases import difference_in_words
+from ...schema.lists.list_changes import ListChange
+from ...schema.lists.list_phrases import difference_in_words
+from ...schema.showing.formatting import counted
 from ...state_machine import ChangeRequest, Value
 from ...storage.rows import whole_schedule
 from ...writing.checking.missing_names import missing_names

@@ -19,7 +19,7 @@ from ...rollouts.guard import GuardOutcome
 from ...rollouts.progress import FINISHED, INTERRUPTED, STATES, TAKEN_BACK, RolloutStatus, status
 from ...schema.conditions import parse_condition
 from ...schema.conditions.phrases import phrase
-from ...schema.formatting import duration_in_words
+from ...schema.showing.formatting import duration_in_words
 from ...state_machine import Origin, Record
 from ...storage.tallies import Point
 from ...writing.checking.rule_warnings import shares_removed_by_guard, who_keeps_new_value

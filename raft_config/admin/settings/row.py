@@ -15,9 +15,9 @@ from ...forms.media import is_editor
 from ...forms.wrapped_fields import DurationInput, JSONTextField
 from ...schema import shorten
 from ...schema.files import StoredFile
-from ...schema.formatting import plain_in_words
-from ...schema.pictures import PICTURE_TYPES
-from ...schema.text import empty_word
+from ...schema.showing.formatting import plain_in_words
+from ...schema.typed_input.text import empty_word
+from ...schema.value_types.pictures import PICTURE_TYPES
 from ..forms.settings import CHOICE, RESET, VALUE, EditorForm
 from .details import SettingDetails
 from .summary import Summary

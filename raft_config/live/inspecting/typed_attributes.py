@@ -21,7 +21,7 @@ from ...conf.translation import localized_message
 from ...exceptions import InvalidCommandError, noop
 from ...schema.conditions.comparisons import parse_duration_operand
 from ...schema.conditions.conditional import Clause, values_in
-from ...schema.text import (
+from ...schema.typed_input.text import (
     parse_boolean,
     parse_decimal,
     parse_float,

@@ -16,7 +16,7 @@ from ...live.pins import pinned_at
 from ...live.value_set import Loaded
 from ...live.visitor.visitors import Visitor
 from ...schema import MASK, declared, groups
-from ...schema.formatting import json_value
+from ...schema.showing.formatting import json_value
 from .command import Subcommand, one_version, require_setting
 from .diffs import present_line, value_line
 from .terminal import Exit, Terminal, json_option, one_line

@@ -9,7 +9,13 @@ from django.core.exceptions import ValidationError
 from django.utils.timezone import get_default_timezone
 from django.utils.translation import gettext as _
 
-from ...schema.text import duration_parts, in_utc, read_date, read_datetime, read_duration
+from ...schema.typed_input.text import (
+    duration_parts,
+    in_utc,
+    read_date,
+    read_datetime,
+    read_duration,
+)
 
 
 def instant(text: str) -> datetime:

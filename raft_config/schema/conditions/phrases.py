@@ -13,7 +13,7 @@ from typing import Final
 from django.utils.formats import number_format
 from django.utils.translation import gettext as _
 
-from ..shortening import shorten
+from ..showing.shortening import shorten
 from .conditional import Condition, quoted_operand
 from .localized import PEOPLE, all_of, comparison_phrase
 from .operators import NAMING

@@ -9,7 +9,7 @@ from django.utils.text import capfirst
 from django.utils.translation import gettext as _
 from django.utils.translation import ngettext
 
-from ..wording import isolated
+from ..showing.wording import isolated
 from .conditional import Condition, Conditional, parse_condition
 from .localized import any_of, for_each, joined
 from .named_users import order_matters

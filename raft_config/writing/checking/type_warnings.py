@@ -21,7 +21,7 @@ from ...live.visitor.attributes import ATTRIBUTES
 from ...schema.conditions import Clause
 from ...schema.conditions.comparisons import is_in_order, is_time
 from ...schema.conditions.operators import EQUALITIES, ORDERS
-from ...schema.text import parse_date
+from ...schema.typed_input.text import parse_date
 
 _HOUR: Final = r"(?P<hour>[01]?\d|2[0-3])(?:[.h](?P<minute>[0-5]\d)|h)?"
 

@@ -10,7 +10,7 @@ import pytest
 from django.utils.safestring import mark_safe
 
 from raft_config.admin.differences import inline_difference
-from raft_config.schema.differences import difference, items_in, shortened
+from raft_config.schema.showing.differences import difference, items_in, shortened
 
 OLD = "Good morning. We open at eight, and the bread is warm until nine. Ask for the rolls."
 NEW = "Good morning. We open at seven, and the bread is warm until nine. Ask for the cakes."

@@ -23,7 +23,7 @@ from raft_config.live.setting_state import state_in
 from raft_config.notify.messages import Message
 from raft_config.permissions import create_group_permissions
 from raft_config.schema import Setting, display_text
-from raft_config.schema.masking import revealing_unknown
+from raft_config.schema.showing.masking import revealing_unknown
 from tests.app.cli.conftest import run
 
 from .conftest import EDIT, HISTORY, LIST, SCHEDULES, SETTINGS, moment

@@ -16,7 +16,7 @@ from raft_config.admin.forms.settings import EditorForm
 from raft_config.admin.forms.vocabulary import vocabulary
 from raft_config.live.setting_state import state_in
 from raft_config.schema import Setting, declared, for_everybody
-from raft_config.schema.masking import revealing_unknown
+from raft_config.schema.showing.masking import revealing_unknown
 
 from ...support.admin_forms import filled_in, saved_values, stored_value, submit
 

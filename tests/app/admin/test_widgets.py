@@ -12,7 +12,7 @@ from raft_config.admin.forms.settings import EditorForm
 from raft_config.forms.inputs import MAX_IN_TEXT_INPUT, STANDS_IN, field_of
 from raft_config.forms.unreadable import may_show
 from raft_config.schema import Setting, declared
-from raft_config.schema.masking import revealing_unknown
+from raft_config.schema.showing.masking import revealing_unknown
 
 from ...support.admin_forms import inputs_of, saved_values, stored_value, submit
 

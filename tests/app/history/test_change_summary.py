@@ -10,7 +10,7 @@ from raft_config import Conditional, Setting, config, history, rollouts
 from raft_config.admin.differences import HtmlStyle
 from raft_config.history.change_summary import PLAIN, Style, summarize
 from raft_config.notify.messages import Message
-from raft_config.schema.masking import revealing_unknown
+from raft_config.schema.showing.masking import revealing_unknown
 from raft_config.state_machine import Note
 from raft_config.state_machine.switching import off_text
 from raft_config.writing.building.command_builder import encoded

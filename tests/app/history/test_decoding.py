@@ -7,7 +7,7 @@ from django.core.files.base import ContentFile
 
 from raft_config import Conditional, Setting, config, history, rollouts
 from raft_config.schema import MASK
-from raft_config.schema.masking import revealing_unknown
+from raft_config.schema.showing.masking import revealing_unknown
 
 
 @pytest.fixture(autouse=True)

@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 
 from raft_config import Setting
 from raft_config.exceptions import SchemaError
-from raft_config.schema import item_types
+from raft_config.schema.lists import item_types
 
 TESTERS = Setting([], type="list[email]")
 

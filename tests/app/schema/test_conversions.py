@@ -14,10 +14,10 @@ from django.core.validators import MaxValueValidator
 from raft_config import Conditional, config, exchange, history, rollouts
 from raft_config.forms.inputs import field_of
 from raft_config.schema import Setting, display
-from raft_config.schema.item_types import SIMPLE_KINDS
-from raft_config.schema.kinds import ITEM_KINDS
-from raft_config.schema.list_text import ListText
+from raft_config.schema.lists.item_types import SIMPLE_KINDS
+from raft_config.schema.lists.list_text import ListText
 from raft_config.schema.stored_format import typed_text
+from raft_config.schema.value_types.kinds import ITEM_KINDS
 from tests.app.cli.conftest import run
 
 DAY = dt.date(2030, 1, 31)

@@ -22,8 +22,8 @@ from raft_config.schema import (
     labels_of,
     shorten,
 )
-from raft_config.schema.formatting import written_text
-from raft_config.schema.masking import revealing_unknown
+from raft_config.schema.showing.formatting import written_text
+from raft_config.schema.showing.masking import revealing_unknown
 from raft_config.state_machine.switching import switched_text
 
 NOTHING = "\N{EN DASH}"

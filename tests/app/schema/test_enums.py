@@ -7,7 +7,7 @@ from django import forms
 from django.db.models import TextChoices
 
 from raft_config.schema import SchemaError, Setting
-from raft_config.schema.enums import label_of_member
+from raft_config.schema.value_types.enums import label_of_member
 
 
 class Mode(enum.Enum):

@@ -10,7 +10,7 @@ import pytest
 from django.core.exceptions import ValidationError
 
 from raft_config.schema import Setting
-from raft_config.schema.size import most_items, require_room
+from raft_config.schema.typed_input.size import most_items, require_room
 
 DIGITS = "1" * 50_000
 

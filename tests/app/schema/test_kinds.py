@@ -17,16 +17,8 @@ from django.test import override_settings
 from django.utils import timezone, translation
 
 from raft_config.exceptions import ConfigurationError
-from raft_config.schema import (
-    KINDS,
-    Kind,
-    SchemaError,
-    Setting,
-    declared,
-    display,
-    register_kind,
-    registry,
-)
+from raft_config.schema import KINDS, Kind, SchemaError, Setting, declared, display, register_kind
+from raft_config.schema.value_types import registry
 
 SIZES = [("s", "Small"), ("more", [("l", "Large"), (5, "Five")])]
 

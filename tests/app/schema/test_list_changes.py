@@ -6,7 +6,7 @@ from itertools import combinations
 
 import pytest
 
-from raft_config.schema.list_changes import ListChange
+from raft_config.schema.lists.list_changes import ListChange
 
 
 def random_versions(seed):

@@ -9,7 +9,8 @@ from django.core.exceptions import ValidationError
 from django.core.files.base import ContentFile
 from PIL import Image, ImageFile, PngImagePlugin
 
-from raft_config.schema import Setting, pictures
+from raft_config.schema import Setting
+from raft_config.schema.value_types import pictures
 
 START, END = b"\xff\xd8", b"\xff\xd9"
 THUMBNAIL = b"\xff\xe1\x00\x06" + START + END

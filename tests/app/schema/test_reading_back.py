@@ -18,8 +18,8 @@ from hypothesis import strategies as st
 from raft_config.exchange import read_settings
 from raft_config.forms.inputs import field_of
 from raft_config.schema import Setting, display
-from raft_config.schema.item_types import SIMPLE_KINDS
-from raft_config.schema.kinds import BUILTIN
+from raft_config.schema.lists.item_types import SIMPLE_KINDS
+from raft_config.schema.value_types.kinds import BUILTIN
 from tools.messages import PLURALS
 
 LANGUAGES = ["en", *PLURALS]

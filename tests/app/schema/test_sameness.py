@@ -9,8 +9,9 @@ from django.utils.translation import gettext_lazy
 
 from raft_config import Conditional, Setting, config, rollouts
 from raft_config.exceptions import InvalidCommandError
-from raft_config.schema import Kind, register_kind, registry
+from raft_config.schema import Kind, register_kind
 from raft_config.schema.sameness import is_same
+from raft_config.schema.value_types import registry
 
 NOON = dt.datetime(2030, 1, 1, 12, tzinfo=dt.timezone.utc)
 Size = TextChoices("Size", ["small"])

@@ -10,10 +10,11 @@ import pytest
 from django import forms
 from django.core.exceptions import ValidationError
 
-from raft_config.schema import Kind, SchemaError, Setting, declared, kinds, registry
-from raft_config.schema.kinds import MAX_EXPONENT, TYPE, VALUE
+from raft_config.schema import Kind, SchemaError, Setting, declared
 from raft_config.schema.stored_format import typed_text
-from raft_config.schema.text import parse_datetime, parse_duration
+from raft_config.schema.typed_input.text import parse_datetime, parse_duration
+from raft_config.schema.value_types import kinds, registry
+from raft_config.schema.value_types.kinds import MAX_EXPONENT, TYPE, VALUE
 
 SPELLINGS = {
     # the kind: a spelling that differs from the stored one, and its value

@@ -12,8 +12,8 @@ from django.utils.translation import gettext_lazy
 from raft_config.forms.wrapped_fields import JSONTextField
 from raft_config.schema import SchemaError, Setting, display, strict_json
 from raft_config.schema.conditions.segments import NamedList
-from raft_config.schema.item_types import Items
-from raft_config.schema.list_text import ListText
+from raft_config.schema.lists.item_types import Items
+from raft_config.schema.lists.list_text import ListText
 
 
 class Size(IntEnum):

@@ -11,8 +11,8 @@ from raft_config import Conditional, Setting, config
 from raft_config.exceptions import InvalidCommandError, InvalidImportError
 from raft_config.exchange import plan_import, read_settings
 from raft_config.schema import declared
-from raft_config.schema.list_text import ListText
-from raft_config.schema.size import require_room
+from raft_config.schema.lists.list_text import ListText
+from raft_config.schema.typed_input.size import require_room
 
 LIMIT = 4000
 MANY = [1] * (LIMIT // 2 + 1)

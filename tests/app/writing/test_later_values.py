@@ -11,7 +11,7 @@ from raft_config import Conditional, Setting, approvals, config, proposals, roll
 from raft_config.admin.wording import WORDING
 from raft_config.exceptions import AwaitingApprovalError
 from raft_config.history.timeline_text import PLAIN
-from raft_config.schema.wording import without_isolation
+from raft_config.schema.showing.wording import without_isolation
 
 from ..admin.conftest import EDIT, SCHEDULES, Browser, text_of
 from ..api.conftest import Api

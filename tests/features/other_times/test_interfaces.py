@@ -14,7 +14,7 @@ from django.views.decorators.cache import cache_page
 from raft_config import Conditional, Setting, config, rollouts
 from raft_config.middleware import settings_for_visitor
 from raft_config.schema import MASK
-from raft_config.schema.wording import without_isolation
+from raft_config.schema.showing.wording import without_isolation
 
 from ...app.api.conftest import api, logged_in, problem  # noqa: F401 - fixtures
 from ...app.cli.conftest import run

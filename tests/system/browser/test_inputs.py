@@ -15,7 +15,7 @@ from django.core.validators import MaxValueValidator
 
 from raft_config import Conditional, config, history
 from raft_config.schema import Setting
-from raft_config.schema.kinds import BUILTIN
+from raft_config.schema.value_types.kinds import BUILTIN
 
 from ...app.writing.test_files import PNG
 from .conftest import Person

@@ -19,10 +19,28 @@ from typing import Any, Final
 from django.core.exceptions import ValidationError
 from django.utils.translation import gettext as _
 
-from ..exceptions import noop
+from ...exceptions import noop
+from ..showing.shortening import shorten
+from ..strict_json import plain_value
+from ..typed_input.labels import member_labels
+from ..typed_input.size import require_room, require_room_for_items
+from ..typed_input.text import (
+    MAX_REPEATED_CHARACTERS,
+    amount_and_unit,
+    clock,
+    date_and_time,
+    duration_parts,
+    is_empty_word,
+    parse_decimal,
+    parse_float,
+    read_datetime,
+    read_duration,
+    read_time,
+    two_meanings,
+    write,
+)
+from ..value_types.kinds import BUILTIN
 from .item_types import CHOICE, NUMBERS, PLAIN_TYPES, Items, error_at
-from .kinds import BUILTIN
-from .labels import member_labels
 from .list_syntax import (
     CELL,
     NOT_ONLY_TEXT,
@@ -37,24 +55,6 @@ from .list_syntax import (
     line_with_columns,
     numbered_lines,
     remark_in,
-)
-from .shortening import shorten
-from .size import require_room, require_room_for_items
-from .strict_json import plain_value
-from .text import (
-    MAX_REPEATED_CHARACTERS,
-    amount_and_unit,
-    clock,
-    date_and_time,
-    duration_parts,
-    is_empty_word,
-    parse_decimal,
-    parse_float,
-    read_datetime,
-    read_duration,
-    read_time,
-    two_meanings,
-    write,
 )
 
 UNCLEAR_SEPARATOR: Final = noop(

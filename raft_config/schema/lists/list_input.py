@@ -10,18 +10,18 @@ from typing import TYPE_CHECKING, Any, Final
 
 from django.core.exceptions import ValidationError
 
-from .form_fields import is_factory
+from ..strict_json import plain_value
+from ..typed_input.form_fields import is_factory
+from ..typed_input.labels import Labels, setting_labels
+from ..typed_input.text import is_empty_word
+from ..value_types.kinds import BUILTIN, ContainerField, Kind, with_typed_items
+from ..value_types.registry import type_of_kind, without_none
 from .item_types import CHOICE, Items
-from .kinds import BUILTIN, ContainerField, Kind, with_typed_items
-from .labels import Labels, setting_labels
 from .list_syntax import is_json, remark_in
 from .list_text import ListText
-from .registry import type_of_kind, without_none
-from .strict_json import plain_value
-from .text import is_empty_word
 
 if TYPE_CHECKING:
-    from .codec import DeclaredType
+    from ..codec import DeclaredType
 
 _CHOSEN: Final = Items(CHOICE)
 """Items that are labels or keys. The setting's field validates them, so every comma separates."""

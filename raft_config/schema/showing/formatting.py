@@ -18,27 +18,27 @@ from django.utils.formats import number_format
 from django.utils.translation import gettext as _
 from django.utils.translation import ngettext
 
-from ..exceptions import SchemaError
-from ..state_machine import inner_texts, is_off
-from .conditions import Conditional
-from .conditions.phrases import audience
-from .conditions.summary import Audience, cases_summary, flag_summary
-from .encryption import token_of
-from .enums import label_of_member
-from .files import StoredFile
-from .kinds import json_text
-from .labels import Labels, setting_labels
-from .list_input import can_write_items, written_items
-from .list_syntax import in_quotes_if_needed
-from .list_text import ListText
+from ...exceptions import SchemaError
+from ...state_machine import inner_texts, is_off
+from ..conditions import Conditional
+from ..conditions.phrases import audience
+from ..conditions.summary import Audience, cases_summary, flag_summary
+from ..encryption import token_of
+from ..files import StoredFile
+from ..lists.list_input import can_write_items, written_items
+from ..lists.list_syntax import in_quotes_if_needed
+from ..lists.list_text import ListText
+from ..resolution import setting_of
+from ..setting import Setting
+from ..stored_format import UnreadableValue, parse_cases
+from ..stored_values import read_stored
+from ..strict_json import is_flat, parse_json, plain_value
+from ..typed_input.labels import Labels, setting_labels
+from ..typed_input.text import amount_and_unit, clock, date_and_time, empty_word, write
+from ..value_types.enums import label_of_member
+from ..value_types.kinds import json_text
 from .masking import MASK, reveals_unknown
-from .resolution import setting_of
-from .setting import Setting
 from .shortening import shorten
-from .stored_format import UnreadableValue, parse_cases
-from .stored_values import read_stored
-from .strict_json import is_flat, parse_json, plain_value
-from .text import amount_and_unit, clock, date_and_time, empty_word, write
 from .wording import isolated
 
 NOTHING: Final = "\N{EN DASH}"

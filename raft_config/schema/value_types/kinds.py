@@ -19,18 +19,10 @@ from django import forms
 from django.core.validators import validate_email
 from django.utils.functional import Promise
 
-from ..exceptions import SchemaError, noop
-from .fields import (
-    ColourField,
-    HostURLValidator,
-    JSONField,
-    MultipleChoiceField,
-    URLField,
-    validate_colour,
-)
-from .files import FILES, FileField, ImageField, StoredFile, load_file
-from .stored_format import sorted_keys
-from .strict_json import (
+from ...exceptions import SchemaError, noop
+from ..files import FILES, FileField, ImageField, StoredFile, load_file
+from ..stored_format import sorted_keys
+from ..strict_json import (
     MAX_JSON_DEPTH,
     is_flat,
     plain_value,
@@ -40,7 +32,15 @@ from .strict_json import (
     require_text,
     validation_error,
 )
-from .text import MICROSECOND, as_site_datetime, in_utc
+from ..typed_input.fields import (
+    ColourField,
+    HostURLValidator,
+    JSONField,
+    MultipleChoiceField,
+    URLField,
+    validate_colour,
+)
+from ..typed_input.text import MICROSECOND, as_site_datetime, in_utc
 
 MAX_EXPONENT: Final = 1000
 """Limits a Decimal's exponent and length, because printing one could otherwise take a gigabyte."""

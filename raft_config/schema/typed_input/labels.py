@@ -8,14 +8,14 @@ from enum import Enum, Flag
 from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
-from .enums import label_of_member
+from ..strict_json import plain_value
+from ..value_types.enums import label_of_member
 from .fields import are_lazy, choice_pairs
 from .form_fields import is_factory, sample_field
-from .strict_json import plain_value
 from .text import write
 
 if TYPE_CHECKING:
-    from .codec import DeclaredType
+    from ..codec import DeclaredType
 
 
 class Labels:

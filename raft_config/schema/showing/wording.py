@@ -13,9 +13,9 @@ from unicodedata import bidirectional
 
 from django.utils.translation import ngettext, override
 
-from ..conf import RaftConfig, get_config
-from .declarations import declared, present_names
-from .declarative import Settings, registry
+from ...conf import RaftConfig, get_config
+from ..declarations import declared, present_names
+from ..declarative import Settings, registry
 
 
 def label_of(name: str) -> str:

@@ -8,12 +8,12 @@ from typing import Any, Final
 
 from django.utils.translation import gettext as _
 
-from .conditions.localized import all_of
-from .formatting import count_remark, display
+from ..conditions.localized import all_of
+from ..setting import Setting
+from ..showing.formatting import count_remark, display
+from ..showing.shortening import shorten
+from ..showing.wording import isolated
 from .list_changes import ListChange
-from .setting import Setting
-from .shortening import shorten
-from .wording import isolated
 
 MAX_NAMED: Final = 3
 """How many items are shown of a list that is too long."""

@@ -13,8 +13,8 @@ from django.utils.html import format_html
 from django.utils.safestring import SafeString
 from django.utils.translation import gettext as _
 
-from .list_changes import ListChange, common_ends
-from .sameness import is_same
+from ..lists.list_changes import ListChange, common_ends
+from ..sameness import is_same
 
 Splitter = Callable[[str], list[str]]
 

@@ -14,8 +14,8 @@ from itertools import compress, count
 from operator import ne
 from typing import Any
 
-from .sameness import key_of
-from .strict_json import is_flat
+from ..sameness import key_of
+from ..strict_json import is_flat
 
 
 class ListChange:

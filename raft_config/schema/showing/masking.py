@@ -10,7 +10,7 @@ from typing import Any, Final
 from django.core.exceptions import ValidationError
 from django.utils.translation import gettext_lazy as _
 
-from .. import schema  # submodules load on first use, not when settings.py is imported
+from ... import schema  # submodules load on first use, not when settings.py is imported
 
 MASK: Final = "********"
 """Shown in place of every secret. Its length says nothing about the secret."""

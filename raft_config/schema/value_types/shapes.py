@@ -26,13 +26,13 @@ from typing import Any
 
 from django.core.exceptions import ValidationError
 
-from ..exceptions import SchemaError
-from .item_types import Items, declared_items
+from ...exceptions import SchemaError
+from ..lists.item_types import Items, declared_items
+from ..showing.masking import REPEATS_A_PART
+from ..showing.shortening import shorten
+from ..strict_json import plain_value
+from ..typed_input.text import write
 from .kinds import ITEM_KINDS, PYTHON_TYPES, ContainerField, Kind, with_typed_items
-from .masking import REPEATS_A_PART
-from .shortening import shorten
-from .strict_json import plain_value
-from .text import write
 
 Path = tuple[str | int, ...]
 """The keys and positions that lead to a value."""

@@ -29,9 +29,9 @@ from django.utils import dateparse, timezone, translation
 from django.utils.duration import duration_string
 from django.utils.translation import gettext_lazy as _
 
-from .. import schema  # `shortening` is loaded only for an error
-from ..exceptions import noop
-from .strict_json import MAX_INTEGER
+from ... import schema  # `shortening` is loaded only for an error
+from ...exceptions import noop
+from ..strict_json import MAX_INTEGER
 
 Moment = TypeVar("Moment", dt.date, dt.time, dt.datetime)
 

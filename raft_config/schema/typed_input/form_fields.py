@@ -22,10 +22,10 @@ from django.core.exceptions import ValidationError
 from django.db import connections
 from django.utils.translation import gettext_lazy as _
 
-from ..exceptions import SchemaError
+from ...exceptions import SchemaError
+from ..value_types.kinds import ITEM_KINDS, Kind, with_typed_items
+from ..value_types.registry import KINDS, kind_of_value
 from .fields import SettingField, are_lazy, choice_keys, setting_field
-from .kinds import ITEM_KINDS, Kind, with_typed_items
-from .registry import KINDS, kind_of_value
 
 if TYPE_CHECKING:
     from django.db.backends.base.base import BaseDatabaseWrapper

@@ -14,10 +14,10 @@ from typing import Any
 from django.utils.choices import normalize_choices
 from django.utils.functional import Promise
 
-from ..exceptions import SchemaError, noop
+from ...exceptions import SchemaError, noop
+from ..strict_json import plain_value
 from .kinds import Kind
 from .registry import KINDS, kind_of_value
-from .strict_json import plain_value
 
 
 def kind_of_enum(enum: type[Enum]) -> str:

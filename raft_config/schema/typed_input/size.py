@@ -11,9 +11,9 @@ from typing import Any, Final
 from django.core.exceptions import ValidationError
 from django.utils.translation import gettext as _
 
-from ..conf import get_config
-from .conditions import Conditional
-from .strict_json import MAX_JSON_DEPTH, too_deep, validation_error
+from ...conf import get_config
+from ..conditions import Conditional
+from ..strict_json import MAX_JSON_DEPTH, too_deep, validation_error
 
 TOO_LARGE: Final = "too_large"
 """The code of the ValidationError for a value that is too large."""

@@ -23,11 +23,14 @@ from django.core.validators import validate_email
 from django.utils.translation import gettext as _
 from django.utils.translation import override
 
-from ..exceptions import SchemaError, noop
-from .conversions import as_input, is_convertible
-from .enums import kind_of_enum, label_of_member
-from .fields import setting_field
-from .kinds import (
+from ...exceptions import SchemaError, noop
+from ..conversions import as_input, is_convertible
+from ..showing.masking import REPEATS_A_PART
+from ..strict_json import plain_value, validation_error
+from ..typed_input.fields import setting_field
+from ..typed_input.labels import member_labels
+from ..value_types.enums import kind_of_enum, label_of_member
+from ..value_types.kinds import (
     BUILTIN,
     ITEM_KINDS,
     PYTHON_TYPES,
@@ -37,11 +40,8 @@ from .kinds import (
     loaded_items,
     require_accepted_type,
 )
-from .labels import member_labels
+from ..value_types.registry import kind_of_value, type_of_kind
 from .list_syntax import in_quotes_if_needed
-from .masking import REPEATS_A_PART
-from .registry import kind_of_value, type_of_kind
-from .strict_json import plain_value, validation_error
 
 CHOICE: Final = "choice"
 NUMBERS: Final = ("int", "float", "decimal")

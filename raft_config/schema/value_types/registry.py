@@ -7,12 +7,12 @@ from collections.abc import Mapping
 from types import MappingProxyType, NoneType, UnionType
 from typing import Final, Union, get_args, get_origin
 
-from ..conf import did_you_mean, get_config
-from ..exceptions import SchemaError
-from .encryption import STORED as ENCRYPTED
-from .files import StoredFile
+from ...conf import did_you_mean, get_config
+from ...exceptions import SchemaError
+from ..encryption import STORED as ENCRYPTED
+from ..files import StoredFile
+from ..strict_json import plain_value
 from .kinds import BUILTIN, PYTHON_TYPES, Kind
-from .strict_json import plain_value
 
 _kinds: Final[dict[str, Kind]] = dict(BUILTIN)
 _types: Final[dict[type, str]] = dict(PYTHON_TYPES)

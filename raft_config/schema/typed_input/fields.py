@@ -29,9 +29,9 @@ from django.utils.choices import flatten_choices, normalize_choices
 from django.utils.functional import Promise
 from django.utils.translation import gettext_lazy as _
 
-from .. import schema  # submodules are loaded on first use
-from ..exceptions import SchemaError
-from .strict_json import parse_json, plain_value, validation_error
+from ... import schema  # submodules are loaded on first use
+from ...exceptions import SchemaError
+from ..strict_json import parse_json, plain_value, validation_error
 from .text import (
     empty_word,
     is_empty_word,

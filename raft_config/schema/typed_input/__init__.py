@@ -1,0 +1,1 @@
+"""Turns what people type into values: `text` parses it, and `fields` are the form fields."""
