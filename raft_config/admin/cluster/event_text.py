@@ -16,7 +16,7 @@ from ...models import Event, LogEntry
 from ...permissions import visible_names
 from ...schema import display_text, shorten
 from ...state_machine import Command, decode_command
-from ..times import moment
+from ..showing.times import moment
 from .raft_tables import summary, with_timing
 
 SHOWN_EVENTS = 40

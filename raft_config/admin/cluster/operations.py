@@ -31,10 +31,10 @@ from ...exceptions import InvalidCommandError, MembershipError, RaftConfigError
 from ...node.node import get_node
 from ...writing.building.command_builder import username_of
 from ..base import PageAdmin
-from ..csrf import is_confirmation
-from ..database_failures import OPERATION_FAILED
-from ..fingerprints import fingerprint_of, is_as_shown
-from ..problems import CHANGED_MEANWHILE, PageProblem
+from ..posting.csrf import is_confirmation
+from ..posting.database_failures import OPERATION_FAILED
+from ..posting.problems import CHANGED_MEANWHILE, PageProblem
+from ..review.fingerprints import fingerprint_of, is_as_shown
 
 logger = logging.getLogger("raft_config")
 

@@ -23,12 +23,12 @@ from ...conf import get_config
 from ...models import AnsweredRequest, LogEntry, Member, Snapshot
 from ...node.node import get_node
 from ..base import PageAdmin
-from ..change_preview import plain_text
-from ..csrf import accepts_continuation
 from ..index import CLUSTER_PAGE_NAME
-from ..overdue import overdue_note
-from ..problems import PageError, PageProblem
-from ..times import moment
+from ..posting.csrf import accepts_continuation
+from ..posting.problems import PageError, PageProblem
+from ..review.change_preview import plain_text
+from ..showing.overdue import overdue_note
+from ..showing.times import moment
 from . import charts, event_text, headlines
 from .node_rows import node_rows
 

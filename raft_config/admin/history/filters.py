@@ -14,9 +14,9 @@ from django.utils.translation import gettext_lazy as _
 from ...history.records import Change
 from ...schema import MASK, Setting, display_text, label_of
 from ...schema.strict_json import MAX_INTEGER
-from ..bylines import ORIGINS
-from ..changes import ChangeRow
 from ..forms.why_and_when import moment_field
+from ..showing.bylines import ORIGINS
+from ..showing.changes import ChangeRow
 
 FIRST_DAY, LAST_DAY = dt.date(1970, 1, 2), dt.date(9998, 12, 31)
 """The range of dates that is safe to compare in every database and time zone."""

@@ -35,11 +35,11 @@ from ...schema.showing.formatting import counted
 from ...state_machine import ChangeRequest, Value
 from ...storage.rows import whole_schedule
 from ...writing.checking.missing_names import missing_names
-from ..bylines import Byline, author_of, author_of_change
-from ..long_lists import MAX_WHOLE
-from ..problems import not_found
-from ..rule_lines import MAX_UNSCROLLED
-from ..value_steps import value_display
+from ..posting.problems import not_found
+from ..review.long_lists import MAX_WHOLE
+from ..review.rule_lines import MAX_UNSCROLLED
+from ..review.value_steps import value_display
+from ..showing.bylines import Byline, author_of, author_of_change
 from .failed_requests import FailedRequest, failed_requests
 
 MAX_CHARACTERS: Final = 2000

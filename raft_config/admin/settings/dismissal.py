@@ -12,8 +12,8 @@ from ...exceptions import ConflictError, RaftConfigError
 from ...rollouts.dismissals import dismiss
 from ...schema import label_of
 from ..base import PageAdmin
-from ..changes import stored_values
-from ..csrf import is_confirmation
+from ..posting.csrf import is_confirmation
+from ..showing.changes import stored_values
 from .details import load_details, named_setting
 
 

@@ -25,15 +25,15 @@ from ...writing.planning.schedule_changes import (
     typed_reason,
 )
 from ..base import PageAdmin
-from ..change_preview import ChangePreview
-from ..changes import short_labels
 from ..forms.condition_field import IF, row_numbers
 from ..forms.conditions import ConditionsForm
 from ..forms.settings import EditorForm
 from ..forms.vocabulary import vocabulary
 from ..forms.why_and_when import Period
-from ..problems import PageProblem, not_stored
-from ..wording import MAX_NAMED, WORDING
+from ..posting.problems import PageProblem, not_stored
+from ..review.change_preview import ChangePreview
+from ..showing.changes import short_labels
+from ..showing.wording import MAX_NAMED, WORDING
 from .details import SettingDetails, load_details, offers_rules
 from .editor import Editor, EditorScope
 

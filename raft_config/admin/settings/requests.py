@@ -24,16 +24,16 @@ from ...writing.forecasting.change_effects import effects_of
 from ...writing.forecasting.consequences import ConsequenceKind, Effects
 from ...writing.forecasting.differences import Difference
 from ...writing.forecasting.trial import Present
-from ..approvers import who_can_approve
 from ..base import PageAdmin
-from ..bylines import author_of, sentences_of_request
-from ..changes import RequestRow, request_rows
-from ..fingerprints import fingerprint_of_effects
-from ..problems import PageProblem, not_found
-from ..saving import SavingView
-from ..times import with_zone
-from ..value_steps import coming_step, step_of
-from ..wording import WORDING
+from ..posting.problems import PageProblem, not_found
+from ..posting.saving import SavingView
+from ..review.approvers import who_can_approve
+from ..review.fingerprints import fingerprint_of_effects
+from ..review.value_steps import coming_step, step_of
+from ..showing.bylines import author_of, sentences_of_request
+from ..showing.changes import RequestRow, request_rows
+from ..showing.times import with_zone
+from ..showing.wording import WORDING
 
 LAST_EVENTS: Final = 20
 """The number of recent events in which the list looks for closed requests."""

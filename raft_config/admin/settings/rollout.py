@@ -24,15 +24,15 @@ from ...writing.forecasting.consequences import ConsequenceKind
 from ...writing.planning.plan import ChangePlan
 from ...writing.sending.delivery import catch_up
 from ..base import PageAdmin
-from ..carried_input import posted_fields
-from ..change_preview import ChangePreview
-from ..changes import stored_values
-from ..fingerprints import REVIEWED
 from ..forms.rollouts import ActionForm, StartForm
 from ..forms.vocabulary import vocabulary
 from ..forms.why_and_when import Period
-from ..problems import ANOTHER_ROLLOUT, INVALID, NOT_SAVED_YET, PageProblem, visible_errors
-from ..saving import SavingView
+from ..posting.carried_input import posted_fields
+from ..posting.problems import ANOTHER_ROLLOUT, INVALID, NOT_SAVED_YET, PageProblem, visible_errors
+from ..posting.saving import SavingView
+from ..review.change_preview import ChangePreview
+from ..review.fingerprints import REVIEWED
+from ..showing.changes import stored_values
 from .details import SettingDetails, load_details, named_setting
 from .rollout_section import rollout_section, timeline_steps
 

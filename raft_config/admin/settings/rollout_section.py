@@ -23,9 +23,9 @@ from ...schema.showing.formatting import duration_in_words
 from ...state_machine import Origin, Record
 from ...storage.tallies import Point
 from ...writing.checking.rule_warnings import shares_removed_by_guard, who_keeps_new_value
-from ..bylines import author_of
 from ..forms.rollouts import ActionForm, StartForm
-from ..times import in_words, moment, with_weekday
+from ..showing.bylines import author_of
+from ..showing.times import in_words, moment, with_weekday
 from .details import SettingDetails
 from .summary import Summary, Tone
 

@@ -24,10 +24,10 @@ from ...schema import Conditional, Setting, display
 from ...schema.conditions.summary import audiences
 from ...state_machine import CancelSchedule, ChangeRequest, Note, Origin
 from ...writing.planning.schedule_changes import typed_reason
-from ..bylines import author_of, sentences_of_request
-from ..list_labels import Piece, labelled_audience, marked_audience, pieces_of
-from ..switched_off import is_missed, missed_changes, missed_in_words
-from ..wording import BRIEF
+from ..showing.bylines import author_of, sentences_of_request
+from ..showing.list_labels import Piece, labelled_audience, marked_audience, pieces_of
+from ..showing.switched_off import is_missed, missed_changes, missed_in_words
+from ..showing.wording import BRIEF
 from .details import SettingDetails
 
 Tone = Literal["plain", "some", "moving", "waiting", "stopped"]

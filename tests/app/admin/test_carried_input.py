@@ -8,7 +8,7 @@ from django.core.files.uploadedfile import SimpleUploadedFile
 from django.http import QueryDict
 
 from raft_config import Setting
-from raft_config.admin.carried_input import (
+from raft_config.admin.posting.carried_input import (
     inline_uploads,
     is_upload,
     posted_fields,

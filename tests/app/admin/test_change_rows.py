@@ -7,7 +7,7 @@ import time_machine
 from django.contrib.auth.models import Permission, User
 
 from raft_config import Setting, config, history, rollouts
-from raft_config.admin.changes import (
+from raft_config.admin.showing.changes import (
     applied_rows,
     request_rows,
     scheduled_rows,

@@ -13,7 +13,7 @@ from django.contrib.auth.models import User
 from django.core.files.uploadedfile import SimpleUploadedFile
 
 from raft_config import Conditional, Setting, approvals, config, history, proposals, rollouts
-from raft_config.admin.fingerprints import fingerprint_of_effects
+from raft_config.admin.review.fingerprints import fingerprint_of_effects
 from raft_config.exceptions import AwaitingApprovalError, RaftConfigError
 from raft_config.history.states import current_state
 from raft_config.live.setting_state import state_in

@@ -11,7 +11,7 @@ from django.utils import timezone
 
 from raft_config import Setting, approvals, config
 from raft_config.admin.cluster import operations
-from raft_config.admin.csrf import COOKIE
+from raft_config.admin.posting.csrf import COOKIE
 from raft_config.admin.settings.page import SettingsPages
 from raft_config.exceptions import AwaitingApprovalError
 from raft_config.node.node import get_node

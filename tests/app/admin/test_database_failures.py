@@ -8,7 +8,7 @@ from django.db import DatabaseError, OperationalError, ProgrammingError, connect
 from django.template.response import TemplateResponse
 
 from raft_config import Conditional, Setting, config, history
-from raft_config.admin.unanswered_saves import UNANSWERED
+from raft_config.admin.posting.unanswered_saves import UNANSWERED
 from raft_config.storage.write_faults import is_outage
 
 from ...support.html_forms import read_form

@@ -9,7 +9,7 @@ import re
 import pytest
 from django.utils.safestring import mark_safe
 
-from raft_config.admin.differences import inline_difference
+from raft_config.admin.review.differences import inline_difference
 from raft_config.schema.showing.differences import difference, items_in, shortened
 
 OLD = "Good morning. We open at eight, and the bread is warm until nine. Ask for the rolls."

@@ -9,10 +9,10 @@ import pytest
 import time_machine
 
 from raft_config import Conditional, Setting, config, rollouts
-from raft_config.admin.change_preview import ChangePreview
-from raft_config.admin.changes import stored_values
 from raft_config.admin.forms.why_and_when import Period
-from raft_config.admin.offers import offers_for
+from raft_config.admin.review.change_preview import ChangePreview
+from raft_config.admin.review.offers import offers_for
+from raft_config.admin.showing.changes import stored_values
 from raft_config.writing.forecasting.trial import Present
 from raft_config.writing.planning.overlaps import as_edit_of_end
 from raft_config.writing.planning.plan import ChangePlan, plan_switch

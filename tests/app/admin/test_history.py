@@ -208,7 +208,7 @@ def test_planned_change_is_cancelled_from_its_line(editor):
 
 
 def test_long_entry_is_shortened_and_leads_to_all_of_it(editor, elsewhere, monkeypatch):
-    monkeypatch.setattr("raft_config.admin.changes.MAX_STEPS", 2)
+    monkeypatch.setattr("raft_config.admin.showing.changes.MAX_STEPS", 2)
     index = elsewhere(LIMIT=20, NOTE="x", SITE_NAME="Bakery", OPEN=False)
     page = editor.get(HISTORY)
     assert "and 2 more" in text_of(page)

@@ -6,9 +6,9 @@ import pytest
 from django.http import QueryDict
 from django.utils import timezone
 
-from raft_config.admin.bylines import Byline
-from raft_config.admin.changes import ChangeRow
 from raft_config.admin.history.filters import MAX_OPTIONS, DiffForm, HistoryForm
+from raft_config.admin.showing.bylines import Byline
+from raft_config.admin.showing.changes import ChangeRow
 from raft_config.schema import Setting
 
 from .conftest import SETTINGS

@@ -9,7 +9,7 @@ import pytest
 from django.test import RequestFactory
 
 from raft_config import Conditional, config
-from raft_config.admin import large_forms
+from raft_config.admin.posting import large_forms
 from raft_config.history.states import current_state
 
 from .conftest import EDIT, LIMIT, text_of

@@ -7,11 +7,11 @@ import json
 from django.http import QueryDict
 
 from raft_config import Conditional, Setting, config
-from raft_config.admin.changes import stored_values
 from raft_config.admin.forms.settings import EditorForm
 from raft_config.admin.settings.details import load_details
 from raft_config.admin.settings.row import Row
 from raft_config.admin.settings.search import ListForm
+from raft_config.admin.showing.changes import stored_values
 from raft_config.schema import declared
 
 from .conftest import LIST, SETTINGS

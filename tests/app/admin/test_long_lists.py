@@ -5,7 +5,7 @@ from enum import Enum
 import pytest
 
 from raft_config import Conditional, Setting, config
-from raft_config.admin.value_steps import coming_step
+from raft_config.admin.review.value_steps import coming_step
 from raft_config.history.timeline_text import PLAIN
 from raft_config.live.setting_state import state_in
 from raft_config.state_machine.switching import off_text

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from raft_config import Setting, config
-from raft_config.admin import problems, saving
+from raft_config.admin.posting import problems, saving
 from raft_config.exceptions import UnavailableError
 from raft_config.proposals import cancel_schedule
 from raft_config.writing.planning.reverts import plan_restore

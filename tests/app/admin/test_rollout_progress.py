@@ -11,10 +11,10 @@ from django.contrib.auth.models import AnonymousUser
 from django.utils import timezone
 
 from raft_config import Conditional, config, rollouts
-from raft_config.admin.changes import stored_values
 from raft_config.admin.settings.details import load_details
 from raft_config.admin.settings.rollout_section import Chart, VerdictNote, rollout_section
-from raft_config.admin.times import moment, with_weekday
+from raft_config.admin.showing.changes import stored_values
+from raft_config.admin.showing.times import moment, with_weekday
 from raft_config.exceptions import UnavailableError
 from raft_config.node.node import get_node
 from raft_config.schema import declared

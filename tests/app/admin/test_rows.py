@@ -8,7 +8,7 @@ from django import forms
 from django.core.validators import MaxValueValidator, MinValueValidator
 
 from raft_config import Conditional, Setting, config, history, rollouts
-from raft_config.admin.change_preview import (
+from raft_config.admin.review.change_preview import (
     EffectsInWords,
     without_repetitions,
     without_replaced,
@@ -16,7 +16,7 @@ from raft_config.admin.change_preview import (
 from raft_config.admin.settings.details import SettingDetails
 from raft_config.admin.settings.row import Row
 from raft_config.admin.settings.summary import Summary
-from raft_config.admin.wording import WORDING
+from raft_config.admin.showing.wording import WORDING
 from raft_config.exceptions import AwaitingApprovalError
 from raft_config.forms.inputs import field_of
 from raft_config.history.states import current_state
@@ -305,7 +305,9 @@ def test_row_says_that_a_scheduled_change_has_no_effect():
 
 
 def test_only_a_change_with_a_time_is_warned_of_a_missing_driver(monkeypatch):
-    monkeypatch.setattr("raft_config.admin.change_preview.missing_driver", lambda: "No driver.")
+    monkeypatch.setattr(
+        "raft_config.admin.review.change_preview.missing_driver", lambda: "No driver."
+    )
     assert in_words(temporary(20, 1, 9)).warnings == ["No driver."]
     assert in_words(ChangePlan({"KEY": 20})).warnings == []
 

@@ -10,7 +10,7 @@ from django.utils.html import strip_tags
 from raft_config import Conditional, config
 from raft_config.admin.forms.condition_field import ConditionInput
 from raft_config.admin.forms.vocabulary import vocabulary
-from raft_config.admin.value_steps import coming_step
+from raft_config.admin.review.value_steps import coming_step
 from raft_config.exceptions import AwaitingApprovalError
 from raft_config.history.change_summary import summarize
 from raft_config.schema import Setting

@@ -10,7 +10,7 @@ from django.contrib.messages import get_messages
 from django.utils.html import strip_tags
 
 from raft_config import Conditional, config, history, rollouts
-from raft_config.admin.wording import WORDING
+from raft_config.admin.showing.wording import WORDING
 from raft_config.history.timeline_text import timeline_in_words
 from raft_config.schema import Setting
 from raft_config.writing.planning.plan import plan_switch

@@ -11,8 +11,8 @@ from django.utils.safestring import SafeString
 
 from raft_config import Setting, config
 from raft_config.admin.settings.rollout_section import timeline_steps
-from raft_config.admin.times import with_weekday
-from raft_config.admin.wording import WORDING
+from raft_config.admin.showing.times import with_weekday
+from raft_config.admin.showing.wording import WORDING
 from raft_config.approvals import requests, without_approval
 from raft_config.templatetags.raft_config import raft_dates
 from raft_config.writing.admitting.gate import WITHOUT_APPROVAL

@@ -11,9 +11,9 @@ from django.contrib.auth.models import Permission, User
 from django.utils import timezone
 
 from raft_config import Conditional, Setting, config, proposals, rollouts
-from raft_config.admin.changes import stored_values
 from raft_config.admin.settings.details import load_details
 from raft_config.admin.settings.summary import Summary
+from raft_config.admin.showing.changes import stored_values
 from raft_config.exceptions import AwaitingApprovalError
 from raft_config.schema import MASK, declared
 from raft_config.writing.forecasting.trial import Present

@@ -8,7 +8,7 @@ import pytest
 import time_machine
 from django.contrib.messages import get_messages
 
-from raft_config.admin.unanswered_saves import (
+from raft_config.admin.posting.unanswered_saves import (
     NOTICE_SECONDS,
     UNANSWERED,
     has_unanswered_save,

@@ -6,7 +6,7 @@ import pytest
 from django.utils.html import strip_tags
 
 from raft_config import Conditional, Setting
-from raft_config.admin.value_steps import coming_step, step_of, value_display
+from raft_config.admin.review.value_steps import coming_step, step_of, value_display
 from raft_config.schema import MASK
 from raft_config.schema.showing.differences import NEW, SAME, Part
 from raft_config.state_machine.switching import off_text

@@ -4,7 +4,7 @@ from django.contrib import admin
 from django.contrib.auth.models import User
 
 from raft_config import config
-from raft_config.admin.saving import SavingView
+from raft_config.admin.posting.saving import SavingView
 from raft_config.models import StoredValue
 
 from ...project.test_docs import blocks, run

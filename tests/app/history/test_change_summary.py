@@ -7,7 +7,7 @@ from django.conf.global_settings import LANGUAGES
 from django.utils.html import strip_tags
 
 from raft_config import Conditional, Setting, config, history, rollouts
-from raft_config.admin.differences import HtmlStyle
+from raft_config.admin.review.differences import HtmlStyle
 from raft_config.history.change_summary import PLAIN, Style, summarize
 from raft_config.notify.messages import Message
 from raft_config.schema.showing.masking import revealing_unknown

@@ -13,7 +13,7 @@ from django.test import Client
 from raft_config import Setting, config, health
 from raft_config.admin.cluster import charts
 from raft_config.admin.cluster.headlines import headline
-from raft_config.admin.unanswered_saves import cluster_problem
+from raft_config.admin.posting.unanswered_saves import cluster_problem
 from raft_config.cluster.operate.executor import query_quorum
 from raft_config.cluster.operate.join import forget_all
 from raft_config.cluster.report import overview

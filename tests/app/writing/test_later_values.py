@@ -8,7 +8,7 @@ import pytest
 from django.core.exceptions import ValidationError
 
 from raft_config import Conditional, Setting, approvals, config, proposals, rollouts
-from raft_config.admin.wording import WORDING
+from raft_config.admin.showing.wording import WORDING
 from raft_config.exceptions import AwaitingApprovalError
 from raft_config.history.timeline_text import PLAIN
 from raft_config.schema.showing.wording import without_isolation

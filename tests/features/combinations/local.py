@@ -13,7 +13,7 @@ from django.db import connection
 from django.test import override_settings
 
 from raft_config import approvals, history
-from raft_config.admin import saving
+from raft_config.admin.posting import saving
 from raft_config.approvals.requested_change import plan_request
 from raft_config.exceptions import AwaitingApprovalError
 from raft_config.history.states import current_states

@@ -147,7 +147,7 @@ def test_an_undo_that_loses_a_plan_is_caught_if_it_is_offered(tmp_path, monkeypa
         "raft_config.writing.planning.undo._with_removed_changes", lambda plan, _: plan
     )
     if is_offered:
-        monkeypatch.setattr("raft_config.admin.saving.can_undo", lambda *_: True)
+        monkeypatch.setattr("raft_config.admin.posting.saving.can_undo", lambda *_: True)
     stories = follow_offers(tmp_path, ["scheduled"], {"start": MORE_ACTIONS["start early"]})
     caught = ["after the offered Undo" in str(error) for _story, error in stories.failures]
     assert caught == [True] * is_offered

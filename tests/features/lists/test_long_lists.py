@@ -391,7 +391,7 @@ def test_rule_keeps_its_text_if_it_has_more_parts_or_the_list_is_hidden_or_gone(
 
 @pytest.mark.parametrize(("is_single", "place"), [(True, ""), (False, " on this node")])
 def test_only_a_cluster_says_on_this_node(editor, monkeypatch, is_single, place):
-    monkeypatch.setattr("raft_config.admin.wording.is_single_site", lambda: is_single)
+    monkeypatch.setattr("raft_config.admin.showing.wording.is_single_site", lambda: is_single)
     config.update({"CHAT": FOR_BETA, "BLOCKED": ["nobody"]})
     assert f"“nobody” is not a known user{place}." in text_of(review(editor, ["nobody"]))
     assert f"40 values are not a known user{place}:" in text_of(review(editor, NAMES))

@@ -10,16 +10,16 @@ from typing import Any, Final
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_lazy
 
-from ..history import records
-from ..history.comments import ROLLOUT_ACTIONS, comment_in_words, expected_sentences
-from ..state_machine import (
+from ...history import records
+from ...history.comments import ROLLOUT_ACTIONS, comment_in_words, expected_sentences
+from ...state_machine import (
     ROLLOUTS,
     ChangeRequest,
     Command,
     Note,
     Origin,
 )
-from ..writing.admitting.gate import WITHOUT_APPROVAL
+from ...writing.admitting.gate import WITHOUT_APPROVAL
 from .times import in_words, moment
 
 ORIGINS: Final[Mapping[str, Any]] = {

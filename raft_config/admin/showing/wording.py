@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import Final
 
-from ..cluster.report.status import is_single_site
-from ..history.timeline_text import Wording
-from ..schema import label_of
-from ..schema.showing.formatting import MAX_BRIEF
+from ...cluster.report.status import is_single_site
+from ...history.timeline_text import Wording
+from ...schema import label_of
+from ...schema.showing.formatting import MAX_BRIEF
 from .times import end_in_words, moment, with_weekday
 
 WORDING: Final = Wording(

@@ -18,11 +18,11 @@ from django.db import Error as DatabaseFailure
 from django.http import HttpRequest
 from django.utils.translation import gettext as _
 
-from .. import health
-from ..cluster.report import overview
-from ..cluster.report.finding_types import Finding, Level
-from ..cluster.report.findings import NO_QUORUM, WAITS_FOR_PEERS
-from ..exceptions import (
+from ... import health
+from ...cluster.report import overview
+from ...cluster.report.finding_types import Finding, Level
+from ...cluster.report.findings import NO_QUORUM, WAITS_FOR_PEERS
+from ...exceptions import (
     CommandError,
     ConflictError,
     NotPendingError,
@@ -30,9 +30,9 @@ from ..exceptions import (
     RaftConfigError,
     UnavailableError,
 )
-from ..schema import labels_of
-from ..writing.admitting import gate
-from ..writing.sending import delivery
+from ...schema import labels_of
+from ...writing.admitting import gate
+from ...writing.sending import delivery
 
 SESSION_KEY: Final = "raft_config_unanswered"
 UNANSWERED: Final = "_unanswered"

@@ -10,8 +10,8 @@ from django.utils.safestring import SafeString
 from django.utils.translation import gettext as _
 from django.utils.translation import ngettext
 
-from ..history.change_summary import Style
-from ..schema.showing.differences import MARKS, NEW, OLD, SAME, Part, shortened
+from ...history.change_summary import Style
+from ...schema.showing.differences import MARKS, NEW, OLD, SAME, Part, shortened
 
 MAX_DIFFERENCES: Final = 20
 

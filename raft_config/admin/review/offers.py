@@ -14,24 +14,24 @@ from django.http import QueryDict
 from django.utils.translation import gettext as _
 from django.utils.translation import ngettext
 
-from .. import history
-from ..exceptions import ConflictError, InvalidCommandError
-from ..history.states import current_state
-from ..history.timeline_text import UNSHOWN
-from ..rollouts.changes import TAKE_BACK, plan_action
-from ..schema import label_of
-from ..state_machine import Value
-from ..writing.answering.outcomes import Writable
-from ..writing.forecasting.consequences import Consequence, ConsequenceKind
-from ..writing.forecasting.trial import Present
-from ..writing.planning.keeping_both import BothKept, edits_in, keep_both, loses_a_part
-from ..writing.planning.overlaps import as_correction
-from ..writing.planning.plan import ChangePlan
-from ..writing.planning.rescheduling import WithLaterEdits
-from ..writing.planning.schedule_changes import Cancellation, Replacement, utc_datetime
+from ... import history
+from ...exceptions import ConflictError, InvalidCommandError
+from ...history.states import current_state
+from ...history.timeline_text import UNSHOWN
+from ...rollouts.changes import TAKE_BACK, plan_action
+from ...schema import label_of
+from ...state_machine import Value
+from ...writing.answering.outcomes import Writable
+from ...writing.forecasting.consequences import Consequence, ConsequenceKind
+from ...writing.forecasting.trial import Present
+from ...writing.planning.keeping_both import BothKept, edits_in, keep_both, loses_a_part
+from ...writing.planning.overlaps import as_correction
+from ...writing.planning.plan import ChangePlan
+from ...writing.planning.rescheduling import WithLaterEdits
+from ...writing.planning.schedule_changes import Cancellation, Replacement, utc_datetime
+from ..showing.wording import WORDING
 from .change_preview import ChangePreview, without_repetitions, without_replaced
 from .value_steps import ValueStep, coming_step
-from .wording import WORDING
 
 CHOSEN_OFFER: Final = "_offer"
 """The `name` of the offers' submit buttons. Each button's value is the key of its offer."""

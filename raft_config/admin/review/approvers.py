@@ -6,9 +6,9 @@ from collections.abc import Collection
 
 from django.utils.translation import gettext as _
 
-from ..schema import setting_of
-from ..schema.conditions.localized import all_of
-from ..writing.admitting.gate import needing_approval
+from ...schema import setting_of
+from ...schema.conditions.localized import all_of
+from ...writing.admitting.gate import needing_approval
 
 
 def who_can_approve(names: Collection[str]) -> str:

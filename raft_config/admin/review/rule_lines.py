@@ -9,9 +9,9 @@ from django.utils.html import format_html
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_lazy
 
-from ..history.comparison import DisplayValue, RuleKey, Side, edited_rules, splitter_for
-from ..schema.conditions.phrases import phrase
-from ..schema.showing.differences import NEW, OLD, SAME, Part, difference
+from ...history.comparison import DisplayValue, RuleKey, Side, edited_rules, splitter_for
+from ...schema.conditions.phrases import phrase
+from ...schema.showing.differences import NEW, OLD, SAME, Part, difference
 from .differences import inline_difference
 
 LineKind = Literal["same", "added", "removed", "changed", "moved"]

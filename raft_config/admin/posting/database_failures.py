@@ -14,14 +14,14 @@ from django.db import Error as DatabaseFailure
 from django.http import HttpRequest
 from django.utils.translation import gettext_lazy as _
 
-from .. import permissions
-from ..forms.shown import load_shown
-from ..schema import display, label_of
-from .forms.conditions import HAS_RULES, ConditionsForm
-from .forms.settings import EditorForm
-from .forms.why_and_when import Period
+from ... import permissions
+from ...forms.shown import load_shown
+from ...schema import display, label_of
+from ..forms.conditions import HAS_RULES, ConditionsForm
+from ..forms.settings import EditorForm
+from ..forms.why_and_when import Period
+from ..showing.times import with_zone
 from .problems import OUTCOME_UNKNOWN, PageProblem, not_stored
-from .times import with_zone
 
 _DATABASE_FAILED: Final = _("A database error occurred. See the server's log for details.")
 

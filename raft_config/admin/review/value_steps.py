@@ -11,13 +11,13 @@ from urllib.parse import urlencode
 from django.utils.html import escape, format_html
 from django.utils.translation import gettext as _
 
-from ..forms.list_differences import edits_of_list
-from ..history import records
-from ..history.change_summary import summarize
-from ..history.comparison import Side, list_change, past_side_of, shown_items
-from ..history.timeline_text import PLAIN
-from ..live.setting_state import SettingState, state_in
-from ..schema import (
+from ...forms.list_differences import edits_of_list
+from ...history import records
+from ...history.change_summary import summarize
+from ...history.comparison import Side, list_change, past_side_of, shown_items
+from ...history.timeline_text import PLAIN
+from ...live.setting_state import SettingState, state_in
+from ...schema import (
     Setting,
     declared,
     display,
@@ -26,9 +26,9 @@ from ..schema import (
     setting_of,
     shorten,
 )
-from ..schema.files import StoredFile, file_preview
-from ..schema.lists.list_changes import ListChange
-from ..schema.showing.differences import (
+from ...schema.files import StoredFile, file_preview
+from ...schema.lists.list_changes import ListChange
+from ...schema.showing.differences import (
     MAX_SHORTENED,
     NEW,
     OLD,
@@ -38,12 +38,12 @@ from ..schema.showing.differences import (
     items_in,
     words_in,
 )
-from ..schema.showing.formatting import counted, written_text
+from ...schema.showing.formatting import counted, written_text
+from ..showing.switched_off import is_missed
+from ..showing.wording import BRIEF
 from .differences import HtmlStyle, first_differences
 from .long_lists import LongList, is_long
 from .rule_lines import RuleLine, compare_rules
-from .switched_off import is_missed
-from .wording import BRIEF
 
 MAX_QUOTED: Final = 80
 

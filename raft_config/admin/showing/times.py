@@ -8,9 +8,9 @@ from django.utils.dates import WEEKDAYS
 from django.utils.timezone import get_current_timezone, get_current_timezone_name
 from django.utils.translation import gettext as _
 
-from .._time import datetime_at
-from ..schema.showing.wording import isolated
-from ..schema.typed_input.text import clock
+from ..._time import datetime_at
+from ...schema.showing.wording import isolated
+from ...schema.typed_input.text import clock
 
 
 def moment(at: float | None) -> datetime | None:

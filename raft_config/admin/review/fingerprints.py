@@ -14,11 +14,11 @@ from typing import Final
 from django.http import HttpRequest
 from django.utils.crypto import salted_hmac
 
-from ..history.forecast import Timeline
-from ..history.records import recent
-from ..live.setting_state import SettingState, state_in
-from ..writing.forecasting.consequences import Consequence, ConsequenceKind
-from ..writing.forecasting.differences import Difference
+from ...history.forecast import Timeline
+from ...history.records import recent
+from ...live.setting_state import SettingState, state_in
+from ...writing.forecasting.consequences import Consequence, ConsequenceKind
+from ...writing.forecasting.differences import Difference
 
 REVIEWED: Final = "_reviewed"
 """The hidden field with the fingerprint. Like a button, it is not carried to the next page."""

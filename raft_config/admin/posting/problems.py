@@ -12,19 +12,19 @@ from django.core.exceptions import NON_FIELD_ERRORS, ValidationError
 from django.utils.functional import Promise
 from django.utils.translation import gettext_lazy as _
 
-from ..conf.translation import localized_message
-from ..exceptions import (
+from ...conf.translation import localized_message
+from ...exceptions import (
     CommandError,
     ConflictError,
     HistoryUnavailableError,
     OutcomeUnknownError,
     RaftConfigError,
 )
-from ..permissions import viewable
-from ..schema import labels_of
-from ..writing.forecasting.later_values import FROM_TIME
-from ..writing.sending.delivery import catch_up_to_plan
-from .wording import WORDING
+from ...permissions import viewable
+from ...schema import labels_of
+from ...writing.forecasting.later_values import FROM_TIME
+from ...writing.sending.delivery import catch_up_to_plan
+from ..showing.wording import WORDING
 
 
 @dataclass(frozen=True, slots=True)

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, Final, NamedTuple
 
-from ..live.inspecting.segment_uses import is_visible
-from ..schema import label_of, present_name, setting_of
-from ..schema.conditions import Condition
-from ..schema.conditions.operators import NEGATIONS
-from ..schema.conditions.phrases import audience
-from ..schema.showing.wording import isolated
+from ...live.inspecting.segment_uses import is_visible
+from ...schema import label_of, present_name, setting_of
+from ...schema.conditions import Condition
+from ...schema.conditions.operators import NEGATIONS
+from ...schema.conditions.phrases import audience
+from ...schema.showing.wording import isolated
 
 _MARK: Final = "\0"
 """It encloses a list's name until the sentence is split. No value or rule can contain it."""

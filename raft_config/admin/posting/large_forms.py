@@ -19,8 +19,8 @@ from django.http import HttpRequest, QueryDict
 from django.template.defaultfilters import filesizeformat
 from django.utils.translation import gettext as _
 
-from ..compat import give_up_form
-from ..conf import get_config
+from ...compat import give_up_form
+from ...conf import get_config
 from .problems import PageProblem, not_stored
 
 MAX_FIELDS: Final = 20_000

@@ -14,10 +14,10 @@ from typing import Any, Final, NamedTuple
 from django.utils.formats import number_format
 from django.utils.translation import gettext as _
 
-from ..schema import Setting, display
-from ..schema.lists.list_changes import ListChange
-from ..schema.showing.differences import NEW, OLD, SAME, Part
-from ..schema.showing.formatting import counted, size_in_words
+from ...schema import Setting, display
+from ...schema.lists.list_changes import ListChange
+from ...schema.showing.differences import NEW, OLD, SAME, Part
+from ...schema.showing.formatting import counted, size_in_words
 from .rule_lines import MAX_UNSCROLLED
 
 MAX_WHOLE: Final = 80

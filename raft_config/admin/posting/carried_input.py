@@ -17,10 +17,10 @@ from django.conf import settings  # noqa: TID251 - one of Django's own
 from django.core.files.uploadedfile import UploadedFile
 from django.http import HttpRequest, QueryDict
 
-from ..schema import SchemaError, declared
-from ..schema.encryption import decrypt, encrypt, obstacle
-from ..schema.files import MAX_FILE_BYTES, as_data_url
-from .forms.settings import VALUE
+from ...schema import SchemaError, declared
+from ...schema.encryption import decrypt, encrypt, obstacle
+from ...schema.files import MAX_FILE_BYTES, as_data_url
+from ..forms.settings import VALUE
 
 SEALED: Final = "sealed-"
 UNENCRYPTED: Final = "base64:"

@@ -11,11 +11,11 @@ from collections.abc import Collection, Iterable, Sequence
 from django.utils.translation import gettext as _
 from django.utils.translation import ngettext
 
-from ..history.forecast import Span, Timeline
-from ..live.setting_state import SettingState
-from ..schema import label_of
-from ..schema.sameness import is_same
-from ..writing.forecasting.consequences import Consequence, ConsequenceKind
+from ...history.forecast import Span, Timeline
+from ...live.setting_state import SettingState
+from ...schema import label_of
+from ...schema.sameness import is_same
+from ...writing.forecasting.consequences import Consequence, ConsequenceKind
 from .wording import BRIEF, MAX_NAMED
 
 

@@ -10,27 +10,27 @@ from django.http import HttpResponse
 from django.utils.translation import gettext as _
 from django.utils.translation import ngettext
 
-from ..cluster.report import status
-from ..conf import get_config
-from ..core.state import Leader
-from ..history.change_summary import Style, summarize
-from ..history.timeline_text import MAX_QUOTED, MAX_SPANS, timeline_bar_segments
-from ..live.setting_state import state_in
-from ..schema import declared, display, label_of, labels_of
-from ..schema.showing.differences import SAME
-from ..schema.showing.wording import isolated
-from ..state_machine import Value
-from ..writing.forecasting.consequences import OVERLAP_WARNINGS, Consequence, ConsequenceKind
-from ..writing.forecasting.differences import Difference
-from ..writing.forecasting.timing import NewValue, timing_in_words
-from ..writing.forecasting.trial import Clash, Present
-from ..writing.planning.plan import ChangePlan
-from ..writing.planning.schedule_changes import Replacement
+from ...cluster.report import status
+from ...conf import get_config
+from ...core.state import Leader
+from ...history.change_summary import Style, summarize
+from ...history.timeline_text import MAX_QUOTED, MAX_SPANS, timeline_bar_segments
+from ...live.setting_state import state_in
+from ...schema import declared, display, label_of, labels_of
+from ...schema.showing.differences import SAME
+from ...schema.showing.wording import isolated
+from ...state_machine import Value
+from ...writing.forecasting.consequences import OVERLAP_WARNINGS, Consequence, ConsequenceKind
+from ...writing.forecasting.differences import Difference
+from ...writing.forecasting.timing import NewValue, timing_in_words
+from ...writing.forecasting.trial import Clash, Present
+from ...writing.planning.plan import ChangePlan
+from ...writing.planning.schedule_changes import Replacement
+from ..forms.why_and_when import Period
+from ..showing.switched_off import with_missed_changes
+from ..showing.wording import BRIEF, MAX_NAMED, WORDING
 from .fingerprints import fingerprint_of_effects
-from .forms.why_and_when import Period
-from .switched_off import with_missed_changes
 from .value_steps import ValueStep, coming_step, size_of
-from .wording import BRIEF, MAX_NAMED, WORDING
 
 ASKS_FOR_EFFECT: Final = "_effect"
 """The field that admin.js posts while the user types, to get the sentence beside Save."""

@@ -9,16 +9,16 @@ from functools import lru_cache
 from itertools import groupby
 from typing import Any, Final, Literal
 
-from .. import permissions
-from ..approvals import requests
-from ..history import records
-from ..history.comparison import past_side_of
-from ..history.forecast import forecast
-from ..history.temporary_values import end_times
-from ..live.setting_state import state_in
-from ..node.node import get_node
-from ..schema import labels_of
-from ..state_machine import (
+from ... import permissions
+from ...approvals import requests
+from ...history import records
+from ...history.comparison import past_side_of
+from ...history.forecast import forecast
+from ...history.temporary_values import end_times
+from ...live.setting_state import state_in
+from ...node.node import get_node
+from ...schema import labels_of
+from ...state_machine import (
     ROLLOUTS,
     ChangeRequest,
     Origin,
@@ -26,14 +26,14 @@ from ..state_machine import (
     Value,
     is_internal,
 )
-from ..state_machine.state import Plan, Scheduled
-from ..state_machine.switching import changed_text
-from ..storage.rows import whole_schedule
-from ..writing.planning.undo import can_undo_schedule_change, is_too_late_to_undo
+from ...state_machine.state import Plan, Scheduled
+from ...state_machine.switching import changed_text
+from ...storage.rows import whole_schedule
+from ...writing.planning.undo import can_undo_schedule_change, is_too_late_to_undo
+from ..review.differences import HtmlStyle
+from ..review.value_steps import ValueStep, coming_step, proposed_step, step_of
 from .bylines import Byline, author_of, author_of_change, sentences_for, sentences_of_request
-from .differences import HtmlStyle
 from .times import moment, with_weekday, with_zone
-from .value_steps import ValueStep, coming_step, proposed_step, step_of
 from .wording import MAX_NAMED
 
 RowKind = Literal["made", "planned", "cancelled", "running", "interrupted", "request"]

@@ -1,0 +1,1 @@
+"""A form's way to the log: it is checked, saved, or returned with its input. See `saving`."""

@@ -1,0 +1,1 @@
+"""How several pages show times, authors, names, changes and what visitors miss."""
