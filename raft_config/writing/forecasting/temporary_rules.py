@@ -40,7 +40,7 @@ def refuse_ending_rules_early(command: Command, names: Collection[str]) -> None:
             if plain.schedule_id == trial.schedule_id:
                 problem = noop(
                     "This would end a temporary rule of %(name)s early. Schedule the value until "
-                    "that rule ends, and again from then on. Or give the rules that it should have."
+                    "that rule ends, and again from then on. Or schedule it with its rules."
                 )
             else:
                 problem = noop(

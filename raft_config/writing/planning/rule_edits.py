@@ -165,8 +165,9 @@ class RuleEdit:
             )
             raise ValidationError({self.name: text % self._quoted(facts)})
         problem = noop(
-            "A visitor may match both “%(rule)s” and “%(others)s”, and the first rule of %(name)s "
-            "decides. Give the place “%(above)s” if “%(rule)s” is to win, or else “%(below)s”."
+            "A visitor may match both “%(rule)s” and “%(others)s”, and the first matching rule of "
+            "%(name)s decides. Give the place “%(above)s” if “%(rule)s” is to win, or else "
+            "“%(below)s”."
         )
         if any(rival.is_exception_to(self.rule) for rival in rivals):
             problem = noop(
