@@ -68,7 +68,7 @@ _BOOLEANS: Final = {
     **dict.fromkeys(("false", "0", "no", "off", "n", "f"), False),
 }
 
-_LOCALE: Final = Path(__file__).parent.parent / "locale"
+_LOCALE: Final = Path(__file__).parents[2] / "locale"
 
 _DAY_FIRST: Final = r"(\d{1,2})\. ?(\d{1,2})\. ?(\d{4})(?!\d)"
 _WITH_SLASHES: Final = r"(\d{1,2})/(\d{1,2})/(\d{4})(?!\d)"
