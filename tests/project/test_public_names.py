@@ -30,11 +30,8 @@ class Shop:
 
     async def aclose(self) -> None: ...
 
-    def _close(self, hours: int = 1) -> None:
+    def close(self, hours: int = 1) -> None:
         """Lock the door."""
-
-    close = _close
-    shut = _close
 
     def sell(self, **options: Unpack[Options]) -> int: ...
 

@@ -126,10 +126,11 @@ def test_eager_task_has_the_visitor_unless_the_view_is_called_directly(rf):
     assert view(rf.get("/")).text == "20"
 
 
-def test_task_has_to_pass_the_language():
+def test_task_follows_the_active_language():
     config.set("LIMIT", Conditional(20, {"language is de": 50}))
     with translation.override("de"):
-        assert config.LIMIT == 20
+        assert config.LIMIT == 50
+    assert config.LIMIT == 20
     assert config.context(language="de").LIMIT == 50
 
 

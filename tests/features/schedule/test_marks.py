@@ -21,7 +21,7 @@ def test_end_for_a_new_base_value_brings_back_only_the_base_value(editor):
     config.PRICE = by_clinic(60, north=80)
     config.PRICE = 50
     editor.send(PAGE, **when(end=4))
-    config.PRICE = by_clinic(50, north=85)
+    config.set_rule("PRICE", "clinic is north", 85)
     assert last_value() == by_clinic(60, north=85)
 
 
