@@ -11,6 +11,7 @@ from http import HTTPStatus
 from typing import Any
 
 from django.db import Error as DatabaseFailure
+from django.db.models import Exists, OuterRef
 from django.http import HttpRequest, HttpResponseBase
 from django.template.response import TemplateResponse
 from django.utils.text import capfirst
@@ -89,9 +90,9 @@ class ClusterPages(PageAdmin):
         journal_tables = node.journal.tables
         now = node.clock()
         entries = LogEntry.objects.using(node.config.database).order_by("-index")
-        last_entries = list(entries[: event_text.SHOWN_ENTRIES])
-        answers = AnsweredRequest.objects.using(node.config.database).order_by("-index")
-        last_answers = answers.values_list("index", "conflicts")[: event_text.SHOWN_ENTRIES]
+        answer = AnsweredRequest.objects.filter(index=OuterRef("index"))
+        with_refusals = entries.annotate(is_refused=Exists(answer.exclude(conflicts="[]")))
+        last_entries = list(with_refusals[: event_text.SHOWN_ENTRIES])
         drawing = charts.draw(cluster)
         tables = []
         for model in (LogEntry, Member, Snapshot, AnsweredRequest):
@@ -112,7 +113,7 @@ class ClusterPages(PageAdmin):
                 for event in journal_tables.events(event_text.SHOWN_EVENTS)
             ],
             "lines": event_text.lines(last_entries, cluster.here.commit_index, request.user),
-            "refused": {index for index, conflicts in last_answers if conflicts != "[]"},
+            "refused": {entry.index for entry in last_entries if entry.is_refused},
             "may_operate": permissions.operates(request.user),
             "leader_since": moment(cluster.here.leader_since),
             "now": moment(now),
