@@ -33,6 +33,8 @@ class Shop:
     def close(self, hours: int = 1) -> None:
         """Lock the door."""
 
+    shut = close
+
     def sell(self, **options: Unpack[Options]) -> int: ...
 
 @contextmanager

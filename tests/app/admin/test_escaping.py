@@ -7,6 +7,7 @@ from django import forms
 from django.utils import timezone
 
 from raft_config import Conditional, Setting, config, history
+from raft_config.schema import for_everybody
 
 from .conftest import DIFF, EDIT, HISTORY, LIST, SCHEDULES, moment
 
@@ -22,10 +23,11 @@ def pages_about_plans(editor, value):
     """The HTML of each page, for a sale that a shorter one interrupts."""
     now = timezone.now()
     first = config.set("KEY", value(1), comment=MARKUP)
-    running = config.set("KEY", value(2), expires_at=now + timedelta(hours=5))
-    config.set(
-        "KEY", value(3), apply_at=now + timedelta(days=3), expires_at=now + timedelta(days=9)
-    )
+    config.set("KEY", value(2))
+    # From here on the values are plain, because no offer is made that would lose a rule.
+    running = config.set("KEY", for_everybody(value(3)), expires_at=now + timedelta(hours=5))
+    later = {"apply_at": now + timedelta(days=3), "expires_at": now + timedelta(days=9)}
+    config.set("KEY", for_everybody(value(4)), **later)
     times = {"apply_at": moment(days=2), "expires_at": moment(days=6)}
     review = editor.send(OWN_PAGE, 200, KEY=f"{MARKUP} typed", **times)
     yield review
@@ -42,6 +44,9 @@ def pages_about_plans(editor, value):
     urls = [LIST, OWN_PAGE, HISTORY, f"{DIFF}?from={first}", f"{HISTORY}{first}/restore/"]
     yield from map(editor.get, [*urls, *(SCHEDULES + verb for verb in verbs)])
     yield editor.send(f"{SCHEDULES}{running}/end/")
+    config.set("KEY", value(5), apply_at=now + timedelta(days=12))
+    around = {"apply_at": moment(days=11), "expires_at": moment(days=13)}
+    yield editor.send(OWN_PAGE, 200, KEY=f"{MARKUP} cut short", **around)
 
 
 @pytest.fixture

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sqlite3
 from contextlib import ExitStack, closing
-from functools import partial
+from functools import partial, partialmethod
 from itertools import count
 from unittest import mock
 
@@ -49,6 +49,9 @@ class LocalNode:
             )
         can_undo = partial(self._without_noting_effects, saving.can_undo)
         self._stack.enter_context(mock.patch.object(saving, "can_undo", can_undo))
+        # A save reuses the effects of its preview, although offers have been tried since.
+        describe = partialmethod(partial(self._note_effects, saving.SavingView._describe))
+        self._stack.enter_context(mock.patch.object(saving.SavingView, "_describe", describe))
         self._supervisor = Supervisor()
         self.said = None
         """The consequences that an interface has last asked for."""

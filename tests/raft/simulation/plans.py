@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import json
 from dataclasses import replace
+from itertools import islice
 from typing import TYPE_CHECKING, Any
 
 from raft_config.schema.stored_format import typed_text
@@ -125,7 +126,7 @@ class Plans:
         did_something = bool(replayed.history) and replayed.history[-1].index == index
         if not isinstance(decoded, FireSchedule) or not did_something:
             return []
-        for record in replayed.history[-2:]:  # the other one has the due time
+        for record in islice(reversed(replayed.history), 2):  # the other one has the due time
             if (record.index, record.name) == (index, WITH_RULES):
                 rules = [json.loads(text or "{}").get("if") for text in (record.old, record.new)]
                 require(rules[0] == rules[1], "A plain value altered the rules", record)
