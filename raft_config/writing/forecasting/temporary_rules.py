@@ -9,6 +9,7 @@ from __future__ import annotations
 import math
 from collections.abc import Collection, Iterator
 
+from ..._time import MAX_TIMESTAMP
 from ...exceptions import InvalidCommandError, noop
 from ...history.forecast import Span, Timeline
 from ...history.states import may_be_scheduled, states_during
@@ -27,7 +28,8 @@ def refuse_ending_rules_early(command: Command, names: Collection[str]) -> None:
     if not may_be_scheduled(names):
         return
     stored = latest().stored
-    states = states_during(names, stored, command.apply_at or 0, command.expires_at or math.inf)
+    until = command.expires_at or MAX_TIMESTAMP  # MySQL knows no infinity
+    states = states_during(names, stored, command.apply_at or 0, until)
     for name, state in states.items():
         if not _may_have_temporary_rules(state, command):
             continue
