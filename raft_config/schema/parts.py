@@ -58,8 +58,8 @@ class Parts(dict[Key, ValuePart]):
         rules = _numbered(_parts_of_rules(whole))
         self.sequences[RULES] = [(*RULES, key) for key in rules]
         self.update(zip(self.sequences[RULES], rules.values(), strict=True))
-        self._keys = set(self)  # a set keeps their hashes
-        self._contents = {(key, part.content) for key, part in self.items() if part.content}
+        self.key_set = set(self)  # a set keeps their hashes
+        self.contents = {(key, part.content) for key, part in self.items() if part.content}
 
     def _add_value(self, key: Key, value: Any, name: str | None = None) -> None:
         if isinstance(value, dict):
@@ -82,8 +82,8 @@ class Parts(dict[Key, ValuePart]):
 
     def differences(self, other: Parts) -> set[Key]:
         """The parts that only one of the two versions has, or that are not the same in both."""
-        keys = self._keys ^ other._keys
-        keys.update(key for key, _content in self._contents ^ other._contents)
+        keys = self.key_set ^ other.key_set
+        keys.update(key for key, _content in self.contents ^ other.contents)
         for key in self.sequences.keys() & other.sequences.keys():
             if self.order_of(key, keys) != other.order_of(key, keys):
                 keys.add((*key, ORDER))

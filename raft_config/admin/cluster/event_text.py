@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime
@@ -97,7 +97,7 @@ class Line:
     is_committed: bool
 
 
-def lines(entries: list[LogEntry], commit_index: int, user: Any) -> list[Line]:
+def lines(entries: Sequence[LogEntry], commit_index: int, user: Any) -> list[Line]:
     """Entries as this user may read them: hidden settings are counted, secrets are masked."""
     visible = visible_names(user)
     return [_line(entry, commit_index, visible) for entry in entries]

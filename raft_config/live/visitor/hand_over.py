@@ -112,7 +112,8 @@ class Lookups:
         except TransactionManagementError:
             # Django refuses queries after `set_rollback`, which DRF calls for each 4xx. The lookup
             # is safe before that rollback. If a transaction is really broken, the database says so.
-            marked = [one for one in connections.all(initialized_only=True) if one.needs_rollback]
+            used = connections.all(initialized_only=True)
+            marked = [one for one in used if one.in_atomic_block and one.get_rollback()]
             if not marked:
                 raise
         with ExitStack() as stack:

@@ -190,7 +190,7 @@ from django.contrib.auth.models import User
 from django.test import Client
 from django_tenants.utils import schema_context
 from raft_config import Conditional, config
-from raft_config.live import hand_over
+from raft_config.live.visitor import hand_over
 hand_over.BUSY_SECONDS = 60  # the machine may be slow
 config.MAX_ITEMS = Conditional(20, {"group is beta": 500})
 with schema_context("bakery"):
