@@ -39,7 +39,7 @@ def may_name_anybody(attribute: str) -> bool:
 
 
 def _load(config: RaftConfig) -> set[str]:
-    from ..live.inspecting.segment_uses import attributes_with_names  # noqa: PLC0415 - off the caller's time
+    from ..live.segment_uses import attributes_with_names  # noqa: PLC0415 - off the caller's time
     from ..storage.state_machine import DatabaseMachine  # noqa: PLC0415
 
     refresher = refresher_of(config)

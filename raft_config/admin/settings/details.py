@@ -18,7 +18,7 @@ from ...approvals import requests
 from ...history import records
 from ...history.states import current_states, segment_uses
 from ...live.cache import latest
-from ...live.inspecting.segment_uses import (
+from ...live.segment_uses import (
     SegmentUse,
     dependents,
     list_problems,

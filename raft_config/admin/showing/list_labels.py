@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, Final, NamedTuple
 
-from ...live.inspecting.segment_uses import is_visible
+from ...live.segment_uses import is_visible
 from ...schema import label_of, present_name, setting_of
 from ...schema.conditions import Condition
 from ...schema.conditions.operators import NEGATIONS

@@ -18,8 +18,8 @@ from ...exceptions import ConfigurationError, SchemaError
 from ...history.states import current_states
 from ...live.cache import latest
 from ...live.inspecting.attribute_checks import attribute_names
-from ...live.inspecting.segment_uses import SegmentUse, conditions_of, uses_of
 from ...live.inspecting.visible_accounts import accounts_for
+from ...live.segment_uses import SegmentUse, conditions_of, uses_of
 from ...live.setting_state import SettingState, state_in
 from ...live.visitor.attributes import ATTRIBUTES
 from ...schema import Conditional, shorten

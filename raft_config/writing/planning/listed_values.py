@@ -10,7 +10,7 @@ from typing import Any
 
 from ...exceptions import InvalidCommandError, noop
 from ...live.cache import latest
-from ...live.inspecting.segment_uses import is_visible
+from ...live.segment_uses import is_visible
 from ...schema import Conditional, present_name
 from ...schema.conditions import Clause
 from ...schema.conditions.comparisons import text_of

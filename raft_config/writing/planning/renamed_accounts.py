@@ -18,7 +18,7 @@ from ...exceptions import ConflictError, SchemaError
 from ...history.comments import RENAMED
 from ...history.scheduled_values import with_rules
 from ...live.cache import latest
-from ...live.inspecting.segment_uses import uses_in
+from ...live.segment_uses import uses_in
 from ...node.node import get_node
 from ...schema import declared, present_names, setting_of
 from ...schema.conditions.checks import distinct_conditions
