@@ -79,5 +79,6 @@ def test_no_secret_is_shown_and_its_plan_has_the_typed_value(editor, declare, op
     for page in pages_about_plans(editor, "plum-{}".format):
         html = page.content.decode()
         assert ("plum-" in html, "kbd&gt;&#x27;&quot;%(x)s{0} typed" in html) == (False, False)
-    last = history.scheduled()[-1].values["KEY"]
-    assert Setting("none", **options).decode(last) == f"{MARKUP} typed"
+    setting = Setting("none", **options)
+    planned = [setting.decode(change.values["KEY"]) for change in history.scheduled()]
+    assert planned[-2:] == [f"{MARKUP} typed", "plum-5"]
