@@ -74,15 +74,16 @@ class RuleEdit:
 
     def _position_in(self, cases: Sequence[Case]) -> int | None:
         """Find the rule to edit. A share that gives the same value is this rule in any size."""
-        if self.condition.share:
-            for position, (text, value) in enumerate(cases):
-                is_alike = is_same_condition(self.condition, parse_condition(text), any_size=True)
-                if is_alike and is_same(value, self.value):
-                    return position
         positions = positions_of(self.condition, cases)
-        if len(positions) > 1:  # as in "33 %: red; 33 %: blue"
+        for position in (*positions, *positions_of(self.condition, cases, any_size=True)):
+            _text, value = cases[position]
+            if is_same(value, self.value):
+                positions = [position] if position in positions else [*positions, position]
+                break
+        # After "80 %: red; 20 %: blue", "20 %: red" may resize red, or put an end to blue.
+        if len(positions) > 1:
             problem = noop(
-                "%(name)s has several rules for “%(rule)s”. Set all of its rules instead."
+                "%(name)s has several rules that “%(rule)s” may mean. Set all of its rules instead."
             )
             self._refuse(problem)
         return positions[0] if positions else None
@@ -92,7 +93,7 @@ class RuleEdit:
             if is_variant(self.condition, parse_condition(text)):
                 problem = noop(
                     "%(name)s has no rule “%(rule)s”, but its visitors may still match "
-                    "“%(other)s”. Edit or remove that rule instead."
+                    "“%(other)s”. If they should not, edit or remove that rule."
                 )
                 self._refuse(problem, other=text)
 
@@ -184,9 +185,14 @@ class RuleEdit:
         return {key: shorten(str(fact), MAX_QUOTED) for key, fact in facts.items()}
 
 
-def positions_of(condition: Condition, cases: Sequence[Case]) -> list[int]:
-    conditions = enumerate(parse_condition(text) for text, _value in cases)
-    return [position for position, other in conditions if is_same_condition(condition, other)]
+def positions_of(
+    condition: Condition, cases: Sequence[Case], *, any_size: bool = False
+) -> list[int]:
+    return [
+        position
+        for position, (text, _value) in enumerate(cases)
+        if is_same_condition(condition, parse_condition(text), any_size=any_size)
+    ]
 
 
 def _has_several_values(attribute: str) -> bool:

@@ -24,7 +24,7 @@ def set_rule(rule, **options):
 
 CLEAR = [
     ("10 %: 1; 20 %: 2", "25 %: 1", "25 %: 1; 20 %: 2"),
-    ("10 %: 1; 20 %: 2", "20 %: 1", "20 %: 1; 20 %: 2"),
+    ("10 %: 1; 10 %: 2", "20 %: 2", "10 %: 1; 20 %: 2"),
     ("10 %: 1", "10 %: 2", "10 %: 2"),
     ("10 %: 1", "20 %: 2", "10 %: 1; 20 %: 2"),
     ("100 %: 1", "5 %: 1", "5 %: 1"),
@@ -127,6 +127,14 @@ def test_shares_that_would_add_up_are_refused_in_any_place():
     assert config.remove_rule("LIMIT", "10 %")
     assert set_rule("5 %: 1")
     assert written() == "5 %: 1"
+
+
+@pytest.mark.parametrize("before", ["80 %: 1; 20 %: 2", "20 %: 2; 100 %: 1"])
+def test_share_that_may_resize_one_rule_or_change_another_is_refused(before):
+    store(before)
+    with pytest.raises(InvalidCommandError, match="several rules that “20 %” may mean"):
+        set_rule("20 %: 1")
+    assert written() == before
 
 
 def test_wrong_place_or_attribute_is_reported_as_such():

@@ -68,17 +68,19 @@ class Story:
         same_value = [wish for wish in others if wish.value == new.value]
         adds_up = new.share and any(wish.share and wish.overlaps(new) for wish in same_value)
         namesakes = [wish.value for wish in author.wishes if wish.condition == new.condition]
+        may_mean_another = any(wish.condition == new.condition for wish in others)
+        is_ambiguous = may_mean_another and new.value not in namesakes
         try:
             config.set_rule("LIMIT", new.condition, new.value)
         except REFUSALS as refusal:
-            if len(namesakes) > 1 and new.value not in namesakes:
-                return "refused"  # either of two equal shares may be meant
+            if is_ambiguous:
+                return "refused"
             if adds_up or (new.share and any(wish.covers(new) for wish in same_value)):
                 return "refused"  # the share would reach more visitors than it says
             self.answer(new, wishes)
             is_question = "place" in str(refusal) and any(map(new.conflicts, others))
             return "asked" if is_question else "needlessly refused"
-        if adds_up:
+        if adds_up or is_ambiguous:
             return "silently wrong"
         author.wishes = wishes
         return "done"
