@@ -33,11 +33,13 @@ _QUOTED_CELL: Final = rf"(?<!{_WITHIN_CELL})(?P<item>{_QUOTED_ITEM})(?!{_WITHIN_
 QUOTED_ITEM_OR_COMMA: Final = rf"{_QUOTED_CELL}|,"
 _MAIL_ADDRESS: Final = rf"(?<!{_WITHIN_CELL})[\w.+-]+@[\w.-]+"
 _ROW_OF_IDS: Final = rf'[\d"\s.+\-{SEPARATORS}{_BARS}]+'
-_COLOUR: Final = r"(?i:#(?:(?!\d+\b|[a-f]+\b)[\da-f]{6}|(?P<grey>[a-f])(?P=grey){2,5}))"
-"""Neither the number of a ticket, such as `#123`, nor a word, such as `#bad` or `#2fa`."""
 _END_OF_CELL: Final = rf" *(?=[{SEPARATORS}]|$)"
+_COLOUR: Final = rf"#(?!\d+\b)(?:[0-9a-fA-F]{{3}}){{1,2}}{_END_OF_CELL}"
+"""Not `#123`, which may be the number of a ticket."""
 _TAG_CELL: Final = rf"(?:^|[{SEPARATORS}] *)#\w+{_END_OF_CELL}"
-_REMARK: Final = rf"(?P<remark>(?:(?<=\s)|^(?=#+$|#\S*\s))(?!{_COLOUR}{_END_OF_CELL})#.*)"
+_END_OF_HOST: Final = r"\.\w+ +(?=#(?:\w{3}|[a-zA-Z]+)\b)"
+"""After a host or a mail address, `#bad` and `#2fa` are words, although they are colours too."""
+_REMARK: Final = rf"(?:{_END_OF_HOST}|(?:(?<=\s)|^(?=#+$|#\S*\s))(?!{_COLOUR}))(?P<remark>#.*)"
 """A `#` after a space, or before several words. A cell such as `#general` is an item."""
 _RULER: Final = r"(?=.*[-─═]{4}|.*[+|┼╪]|.*-- +--)(?=.*[-─═]{2})[-+|: \u2500-\u257f]+"
 """The line above or below the header of a table, as in `----+------` or `| --- | --- |`."""
@@ -108,7 +110,7 @@ def remark_in(line: str) -> str:
     if "#" not in line:
         return ""
     matches = re.finditer(f"{_QUOTED_CELL}|{_TAG_CELL}|{_REMARK}", line)
-    return next((match[0] for match in matches if match["remark"]), "")
+    return next((match["remark"] for match in matches if match["remark"]), "")
 
 
 def line_with_columns(text: str, *, is_free_text: bool) -> int | None:
