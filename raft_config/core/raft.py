@@ -133,8 +133,8 @@ def _stop_leading(context: StepContext) -> None:
         become_follower(context, context.state.current_term)
 
 
-def _take_snapshot(context: StepContext, _event: TakeSnapshot) -> None:
-    snapshot.take_snapshot(context)
+def _take_snapshot(context: StepContext, event: TakeSnapshot) -> None:
+    snapshot.take_snapshot(context, keeps_entries=event.keeps_entries)
 
 
 def _receive(context: StepContext, event: Receive) -> None:

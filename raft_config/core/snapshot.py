@@ -46,15 +46,16 @@ def note_applied(context: StepContext, event: Applied) -> None:
         take_snapshot(context)
 
 
-def take_snapshot(context: StepContext) -> None:
-    """Compact the log through last_applied, but keep a few entries for followers that lag."""
+def take_snapshot(context: StepContext, *, keeps_entries: bool = True) -> None:
+    """Compact the log through last_applied. Usually a few entries stay, for followers that lag."""
     state = context.state
     index = state.last_applied
     configuration = state.configuration_at(index)
     term = context.term_at(index)
     if index <= state.snapshot_index or configuration is None or term is None:
         return
-    keep_from = max(1, index - context.settings.trailing_entries + 1)
+    kept = context.settings.trailing_entries if keeps_entries else 0
+    keep_from = max(1, index - kept + 1)
     context.effects.append(Compact(index, term, configuration, keep_from))
     context.update(snapshot_index=index, unsnapshotted_bytes=0)
 

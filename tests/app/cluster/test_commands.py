@@ -194,6 +194,12 @@ def test_snapshot_is_taken(leader):
     assert leader.state.snapshot_index == leader.state.last_applied > 0
 
 
+def test_snapshot_leaves_no_entry_at_which_an_earlier_release_could_halt(leader):
+    assert leader.storage.log.all_entries()
+    run(command="raft_snapshot")
+    assert leader.storage.log.all_entries() == ()
+
+
 def test_snapshot_of_a_stranger_is_refused(leader):
     ended = run("x", command="raft_snapshot")
     assert (ended.code, "no member x" in ended.error) == (1, True)
