@@ -104,7 +104,9 @@ def interpretation_offers(preview: ChangePreview, stored: Mapping[str, Value]) -
     if correction is None:
         return []
     corrected = ChangePreview(correction, preview.period, stored, preview.user)
-    if loses_a_part(edits_in(preview.consequences), corrected.consequences):
+    edits = edits_in(preview.consequences)
+    may_correct = any(edit.alters_temporary_part for edit in edits)
+    if not may_correct and loses_a_part(edits, corrected.consequences):
         return []
     return [
         Offer(
@@ -184,7 +186,8 @@ def _keep_both_offers(preview: ChangePreview) -> list[Offer]:
         label = _("Add it to the change that is scheduled for that time")
     else:
         label = _("Save, and keep the other change too")
-    return [_offer_of(kept, label)]
+    # Without a loss, the edit replaces what was temporary, and may well be meant for good.
+    return [_offer_of(kept, label)._replace(keeps_both=has_loss(preview.consequences))]
 
 
 def _offer_of(kept: BothKept, label: str) -> Offer:

@@ -44,6 +44,8 @@ def _warning(loss: Loss, wording: Wording) -> Consequence:
     if is_scheduled and wording.gives_ids:
         cause = _("The scheduled change %d does not have this edit. Make the same edit there.")
         cause %= span.schedule_id
+    elif is_scheduled and not loss.goes_back:
+        cause = _("That is part of the change that is scheduled for then.")
     elif is_scheduled:
         cause = _("The change that is scheduled for then does not have this edit.")
     elif loss.is_own and loss.source.is_return:
