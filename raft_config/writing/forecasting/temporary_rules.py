@@ -9,7 +9,9 @@ from __future__ import annotations
 import math
 from collections.abc import Collection, Iterator
 
-from ..._time import MAX_TIMESTAMP
+from django.utils.timezone import get_current_timezone
+
+from ..._time import MAX_TIMESTAMP, datetime_at
 from ...exceptions import InvalidCommandError, noop
 from ...history.forecast import Span, Timeline
 from ...history.states import may_be_scheduled, states_during
@@ -42,14 +44,18 @@ def refuse_ending_rules_early(command: Command, names: Collection[str]) -> None:
             if plain.schedule_id == trial.schedule_id:
                 problem = noop(
                     "This would end a temporary rule of %(name)s early. Schedule the value until "
-                    "that rule ends, and again from then on. Or schedule it with its rules."
+                    "%(end)s, when that rule ends, and again from then on. Or let the rule end "
+                    "when the value begins."
                 )
             else:
                 problem = noop(
                     "The scheduled change %(id)d would end this temporary rule of %(name)s early. "
-                    "Give the rule no end, or let it end when that change begins."
+                    "First let that change end at %(end)s, and schedule its value again from then "
+                    "on. Then give the rule the same end."
                 )
-            raise InvalidCommandError(problem, name=name, id=plain.schedule_id)
+            # Other messages drop the fraction of a second, but this advice needs the exact time.
+            end = datetime_at(until, get_current_timezone()).isoformat()
+            raise InvalidCommandError(problem, name=name, id=plain.schedule_id, end=end)
 
 
 def _may_have_temporary_rules(state: SettingState, command: Command) -> bool:
