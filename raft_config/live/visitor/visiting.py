@@ -13,6 +13,7 @@ from typing import Any, Final
 
 from ...compat import authenticate, is_api_request, is_refusal_by_test
 from ...conf import get_config
+from ...conf.loader import active_language
 from ...exceptions import UnavailableError
 from ...schema import Conditional
 from .attributes import own_attributes
@@ -27,8 +28,8 @@ from .visitors import (
     note_for_fragment,
 )
 
-_read_without_visitor: Final[dict[str, Conditional]] = {}
-"""Each setting's conditions at its last read without a visitor, so they are checked only once."""
+_read_without_visitor: Final[dict[str, tuple[Conditional, dict[str, Any]]]] = {}
+"""Each setting's conditions at its last read without a visitor, and their value by language."""
 
 
 def served_visitor() -> RequestVisitor | None:
@@ -107,14 +108,20 @@ def value_without_visitor(name: str, conditional: Conditional) -> Any:
 
     A warning is logged once for conditions that need a request.
     """
-    if _read_without_visitor.get(name) is not conditional:
-        _read_without_visitor[name] = conditional
+    last_read = _read_without_visitor.get(name)
+    if last_read is None or last_read[0] is not conditional:
+        last_read = _read_without_visitor[name] = (conditional, {})
         log_unavailable(name, _request_only_attributes(conditional))
-    if conditional.without_visitor:
-        return Visitor().decide(name, conditional.without_visitor)[1]
+    value = conditional.value
+    if rules := conditional.without_visitor:
+        _conditional, values = last_read
+        language = active_language()
+        if language not in values:
+            _condition, values[language] = Visitor(language=language).decide(name, rules)
+        value = values[language]
     if fragment_reads.get() is not None:  # for speed
-        note_for_fragment(name, conditional, conditional.value)
-    return conditional.value
+        note_for_fragment(name, conditional, value)
+    return value
 
 
 def _request_only_attributes(conditional: Conditional) -> frozenset[str]:

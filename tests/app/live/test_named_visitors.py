@@ -206,6 +206,12 @@ def test_plain_read_follows_the_language_unless_it_takes_a_visitor_to_tell(rules
         assert [read_in(language) for language in ("de", "de-ch", "fr")] == expected
 
 
+def test_plain_read_has_the_sites_language_where_translations_are_off(settings):
+    settings.LANGUAGE_CODE = "en"
+    with price({"language is not en": 7}), translation.override(None):
+        assert config.PRICE == config.explain("PRICE").value == 10
+
+
 # -- the user of the request
 
 
