@@ -10,7 +10,7 @@ from contextlib import contextmanager
 from functools import cache, wraps
 from typing import Any, Final
 
-from ..live.visitor.api_requests import WRAPPERS, wrapping_api_requests
+from ..live.visitor.attributes import API_REQUESTS, wrapping_api_requests
 
 _LISTENERS: Final = "_raft_config_api_listeners"
 
@@ -25,7 +25,7 @@ def notice_api_requests() -> None:
     @wraps(construct)
     def construct_and_register(self: Any, request: Any, *args: Any, **options: Any) -> None:
         construct(self, request, *args, **options)
-        vars(request)[WRAPPERS] = (*wrapping_api_requests(request), self)
+        vars(request)[API_REQUESTS] = (*wrapping_api_requests(request), self)
         for listener in vars(request).get(_LISTENERS, ()):
             listener(self)
 

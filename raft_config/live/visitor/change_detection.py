@@ -19,7 +19,7 @@ from django.db.models import Model
 from django.utils.functional import LazyObject
 
 from ...compat import lazy_target, loaded_relations, loaded_session, project_context_values
-from .api_requests import wrapping_api_requests
+from .attributes import wrapping_api_requests
 
 MAX_ITEMS: Final = 500
 """A larger container, such as an uploaded table, is not watched: it would slow every read."""
