@@ -14,6 +14,7 @@ from django.test import override_settings
 
 from raft_config import approvals, history
 from raft_config.admin.posting import saving
+from raft_config.admin.showing.wording import WORDING
 from raft_config.approvals.requested_change import plan_request
 from raft_config.exceptions import AwaitingApprovalError
 from raft_config.history.states import current_states
@@ -33,6 +34,13 @@ from .steps import Steps
 STOPS = ("pause", "take-back")
 
 
+def _describe_again(describe, view, saved_plan):
+    """A save reuses the effects of its preview. They must be those that it would compute."""
+    effects = describe(view, saved_plan)
+    assert effects == saved_plan.effects(view.request.user, WORDING)
+    return effects
+
+
 class LocalNode:
     """`node.NAME(...)` calls that function of `interfaces`, like a `Node`."""
 
@@ -49,8 +57,7 @@ class LocalNode:
             )
         can_undo = partial(self._without_noting_effects, saving.can_undo)
         self._stack.enter_context(mock.patch.object(saving, "can_undo", can_undo))
-        # A save reuses the effects of its preview, although offers have been tried since.
-        describe = partialmethod(partial(self._note_effects, saving.SavingView._describe))
+        describe = partialmethod(partial(_describe_again, saving.SavingView._describe))
         self._stack.enter_context(mock.patch.object(saving.SavingView, "_describe", describe))
         self._supervisor = Supervisor()
         self.said = None

@@ -56,6 +56,8 @@ class ListSteps(LocalSteps):
         plain = self._new_value("flag", interface)
         when = ((f"user {operator} {self.model.settings['testers'].name}", not plain),)
         at, until = self._period(*period)
+        if self._needs_editor(["flag"], at, until, when):
+            interface = "admin"
         name = self.model.settings["flag"].name
         self._node(node).set_conditions(interface, name, (plain, when), seconds(at), seconds(until))
         self._plan({"flag": self.model.value_for("flag", plain, when)}, at, until)
