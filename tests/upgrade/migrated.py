@@ -51,3 +51,14 @@ class MigratedNode(ProjectFolder):
                 yield
             finally:
                 driver.terminate()
+
+
+def opened(data, folder, name, *, nodes, node_id="a"):
+    """A node of `nesting_site` with `name` of the data, a minute after its release has stopped."""
+    sql = (data / f"{name}.sql").read_text("utf-8") if name else ""
+    node = MigratedNode(folder, node_id, sql, nodes, settings_module="tests.upgrade.nesting_site")
+    facts = json.loads((data / "facts.json").read_text("utf-8"))
+    node.set_clock(facts["alone" if name == "alone" else "cluster"]["written_at"] + 60)
+    if name == "alone":
+        node.execute(f"UPDATE raft_config_node SET home = '{node.database.stat().st_ino}'")  # noqa: S608
+    return node

@@ -6,12 +6,11 @@ from pathlib import Path
 import pytest
 
 from .cluster_databases import SHELL
-from .migrated import MigratedNode
+from .migrated import opened
 
 pytestmark = pytest.mark.long
 
 DATA = Path(__file__).parent / "3.0.0.cluster"
-FACTS = json.loads((DATA / "facts.json").read_text("utf-8"))
 
 PRINT_VALUES = """
 import json
@@ -29,14 +28,6 @@ AS_LEFT = {"SEGMENT": [[10, 11], [30, 11], [40, 11], [30, 11]], "BEGUN": [3, 2]}
 AFTER_EDIT = {"SEGMENT": [[10, 12], [30, 11], [40, 11], [30, 11]], "BEGUN": [3, 2]}
 
 
-def opened(folder, name, *, nodes, node_id="a"):
-    """A minute after the release has stopped."""
-    sql = (DATA / f"{name}.sql").read_text("utf-8") if name else ""
-    node = MigratedNode(folder, node_id, sql, nodes, settings_module="tests.upgrade.nesting_site")
-    node.set_clock(FACTS["alone" if name == "alone" else "cluster"]["written_at"] + 60)
-    return node
-
-
 def values_of(node):
     return json.loads(node(*SHELL, PRINT_VALUES))
 
@@ -48,19 +39,18 @@ def check_that_only_the_plain_value_follows_an_edit(node):
 
 
 def test_single_site_keeps_its_marks(tmp_path):
-    node = opened(tmp_path, "alone", nodes=1)
-    node.execute(f"UPDATE raft_config_node SET home = '{node.database.stat().st_ino}'")  # noqa: S608
+    node = opened(DATA, tmp_path, "alone", nodes=1)
     check_that_only_the_plain_value_follows_an_edit(node)
 
 
 def test_backup_keeps_its_marks(tmp_path):
-    node = opened(tmp_path, "", nodes=1)
+    node = opened(DATA, tmp_path, "", nodes=1)
     node("raft_restore", str(DATA / "settings.backup"), "--yes")
     check_that_only_the_plain_value_follows_an_edit(node)
 
 
 @pytest.mark.parametrize("node_id", ["a", "b"])
 def test_snapshot_and_log_of_a_member_match_its_values(tmp_path, node_id):
-    node = opened(tmp_path, node_id, nodes=3, node_id=node_id)
+    node = opened(DATA, tmp_path, node_id, nodes=3, node_id=node_id)
     assert values_of(node) == AS_LEFT
     assert "Everything is in order." in node("raft_verify", "--local")
