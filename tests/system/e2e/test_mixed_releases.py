@@ -6,21 +6,24 @@ The cluster is upgraded node by node, and goes back in the same way, with Raft a
 from __future__ import annotations
 
 import json
-import shutil
 from collections import Counter
 from collections.abc import Iterator
 from contextlib import ExitStack
+from dataclasses import replace
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
 
-from benchmarks.nodes import wait_for
+from benchmarks.nodes import Agent, MeasuredCluster, wait_for
+from demo_site import processes
 
 from ...support.releases import ROOT, code_of
 from ..etcd.server import Etcd, needs_etcd
-from .databases import check_invariants, rows
-from .growing import Cluster, Writer, growing
+from .databases import POSTGRES, check_invariants, rows
+from .growing import IS_POSTGRES, Cluster, Writer, growing
+from .pricing import Prices, RefusedError, run
 from .test_earlier_releases import HALTED, LAST_RELEASE, code_in, deploy, value_everywhere
 from .test_growth import HISTORY
 
@@ -28,6 +31,9 @@ pytestmark = [pytest.mark.e2e, pytest.mark.long]
 
 MIGRATIONS = "select name from django_migrations where app = 'raft_config' order by name"
 STEPS = ("--step", "10 %", "1d", "--step", "30 %", "1d", "--step", "60 %", "1d")
+SETTINGS = POSTGRES if IS_POSTGRES else "demo_site.settings"
+FAR_START = "2999-01-01T00:00:00+00:00"
+DUE_TIMES = "select count(*) from raft_config_change where name = 'raft_config:due'"
 
 
 class MixedCluster:
@@ -69,25 +75,40 @@ class MixedCluster:
         wait_for(is_stored)
 
 
+@pytest.fixture
+def release(tmp_path) -> Path:
+    """The code of the last release, with today's tests for their settings and their editor."""
+    folder = code_of(LAST_RELEASE, tmp_path / "release")
+    (folder / "tests").symlink_to(ROOT / "tests")
+    return folder
+
+
 @pytest.fixture(params=["raft", pytest.param("etcd", marks=needs_etcd)])
-def cluster(request, tmp_path, monkeypatch) -> Iterator[MixedCluster]:
+def cluster(request, release, tmp_path, monkeypatch) -> Iterator[MixedCluster]:
     engine = request.param
-    release = code_of(LAST_RELEASE, tmp_path / "release")
     with ExitStack() as stack:
-        settings_module = "demo_site.settings"
+        settings_module = SETTINGS
         if engine == "etcd":
             etcd = Etcd(tmp_path)
             stack.callback(etcd.kill)
-            # The folder of the release has no tests, so both get these settings from a third one.
-            (tmp_path / "settings").mkdir()
-            shutil.copy(ROOT / "tests/system/etcd/demo_settings.py", tmp_path / "settings")
-            monkeypatch.setenv("PYTHONPATH", str(tmp_path / "settings"))
             monkeypatch.setenv("DEMO_ENGINE", "etcd")
             monkeypatch.setenv("DEMO_ETCD", etcd.url)
-            settings_module = "demo_settings"
+            settings_module = "tests.system.etcd.demo_settings"
         with code_in(release):
             nodes = stack.enter_context(growing(3, room=3, settings_module=settings_module))
         yield MixedCluster(nodes, engine, release)
+
+
+def prepare_way_back(nodes: Cluster) -> None:
+    """The steps of docs/deploy/upgrading.md before 3.0 is installed."""
+    agent = nodes.agents["a"]
+    wait_for(nodes.are_level)
+    for row in run(agent, "schedule"):
+        if not row["reverts"]:
+            run(agent, "edit", str(row["id"]), "--apply-at", row["apply_at"])
+    wait_for(nodes.are_level)
+    for node_id in nodes.agents:
+        nodes.do(node_id, "raft_snapshot")
 
 
 def hand_over_schedule(cluster: MixedCluster, first: str, second: str) -> None:
@@ -151,6 +172,7 @@ def test_each_release_continues_the_work_of_the_other(cluster: MixedCluster) -> 
     cluster.config("b", "set", "SALE_PERCENT=30", "--expires-at=+1d")
     cluster.config("c", "set", "BANNER=Moved", "--apply-at=+1d")
     cluster.config("a", "set", "BANNER", "Open", "--when", "staff", "Hello")
+    prepare_way_back(nodes)
     future = cluster.config("a", "timeline")
 
     for node_id in "abc":
@@ -166,3 +188,130 @@ def test_each_release_continues_the_work_of_the_other(cluster: MixedCluster) -> 
         assert rows(nodes, node_id, HALTED) == [("",)]
     check_invariants(nodes, "abc")
     cluster.do("b", "raft_verify")
+
+
+# -- scheduled prices, and edits of their rules
+
+
+def check_pages(nodes: Cluster, prices: Prices, base: str) -> None:
+    prices.check_pages([nodes.cluster.node(node_id).site_url for node_id in nodes.agents], base)
+
+
+def edit_before_price(cluster: MixedCluster, prices: Prices, scheduler: str, editor: str) -> None:
+    """One node schedules a price, and another edits the rules before it is due."""
+    nodes = cluster.nodes
+    earlier = [node_id for node_id in "abc" if cluster.code[node_id] != ROOT]
+    price = prices.schedule(nodes.agents[scheduler])
+    wait_for(nodes.are_level)
+    if earlier and editor not in earlier:
+        with pytest.raises(RefusedError, match="Make this change on such a node") as refusal:
+            prices.edit_rules(nodes.agents[editor])
+        assert earlier[0] in str(refusal.value).rpartition("(")[2]
+        editor = earlier[0]
+    prices.edit_rules(nodes.agents[editor])
+    check_pages(nodes, prices, price)
+
+
+def upgrade_while_price_is_due(cluster: MixedCluster, prices: Prices, node_id: str) -> None:
+    nodes = cluster.nodes
+    cluster.make_leader(node_id)
+    price = prices.schedule(nodes.agents[node_id])
+    prices.edit_rules(nodes.agents[node_id])
+    cluster.install(node_id, ROOT)
+    check_pages(nodes, prices, price)
+
+
+def test_prices_keep_the_edits_of_their_rules_on_the_way_up_and_back(cluster: MixedCluster) -> None:
+    nodes = cluster.nodes
+    prices = Prices(nodes.agents["a"])
+    far_price = prices.schedule(nodes.agents["a"], FAR_START)
+
+    upgrade_while_price_is_due(cluster, prices, "b")
+    for leader in "ab":
+        cluster.make_leader(leader)
+        edit_before_price(cluster, prices, "a", "b")
+        edit_before_price(cluster, prices, "b", "c")
+    upgrade_while_price_is_due(cluster, prices, "c")
+    edit_before_price(cluster, prices, "b", "c")
+    assert rows(nodes, "a", DUE_TIMES) == [(0,)]
+    upgrade_while_price_is_due(cluster, prices, "a")
+    edit_before_price(cluster, prices, "a", "b")
+
+    # One node is down, so it lacks an entry that only this release can apply.
+    nodes.forget("c")
+    wait_for(lambda: nodes.wait_for_leader() != "c")
+    edit_before_price(cluster, prices, "b", "a")
+    assert rows(nodes, "a", DUE_TIMES)[0][0] >= 2
+    # The far price was stored with rules, although the setting has none by now.
+    for language in list(prices.rules):
+        prices.remove_rule(nodes.agents["a"], language)
+    prices.check_future(nodes.agents["a"], FAR_START, far_price)
+
+    prepare_way_back(nodes)
+    cluster.code["c"] = cluster.last_release
+    with code_in(cluster.last_release):
+        nodes.come_back("c")
+    check_pages(nodes, prices, prices.base)
+    for node_id in "ab":
+        cluster.install(node_id, cluster.last_release)
+        check_pages(nodes, prices, prices.base)
+        prices.check_future(nodes.agents[node_id], FAR_START, far_price)
+    edit_before_price(cluster, prices, "c", "a")
+    prices.check_future(nodes.agents["a"], FAR_START, far_price)
+
+    wait_for(nodes.are_level)
+    assert [rows(nodes, node_id, HALTED) for node_id in "abc"] == [[("",)]] * 3
+    check_invariants(nodes, "abc")
+    cluster.do("b", "raft_verify")
+    assert "raft_config:" not in cluster.do("b", "raft_config", "history")
+
+
+def test_single_site_runs_both_releases_and_goes_back(release: Path, monkeypatch) -> None:
+    monkeypatch.setattr(MeasuredCluster, "is_single_site", True)
+    with ExitStack() as stack:
+        with code_in(release):
+            nodes = stack.enter_context(growing(1, room=1, settings_module=SETTINGS))
+        node = nodes.cluster.node("a")
+        old = nodes.agents["a"]
+        prices = Prices(old)
+        far_price = prices.schedule(old, FAR_START)
+
+        # A second container, with the same settings but another port.
+        nodes.do("a", "migrate")
+        beside = replace(node, port=node.port + 1)
+        same_site = SimpleNamespace(environment=lambda _: nodes.cluster.environment(node))
+        kinds = (processes.WEB, processes.RAFT)
+        children = [processes.start(same_site, beside, kind) for kind in kinds]
+        stack.callback(processes.stop, children)
+        new = Agent(nodes.cluster, node)
+        stack.callback(new.close)
+        urls = [node.site_url, beside.site_url]
+        prices.check_pages(urls, prices.base)
+
+        for scheduler in [old, new] * 2:
+            prices.edit_rules(new)  # the manual allows that while no price is due soon
+            price = prices.schedule(scheduler)
+            prices.edit_rules(old)
+            prices.check_pages(urls, price)
+
+        nodes.stop("a")
+        nodes.agents["a"] = new
+        old.close()
+        price = prices.schedule(new)
+        prices.edit_rules(new)
+        prices.check_pages([beside.site_url], price)
+        prices.check_future(new, FAR_START, far_price)
+        assert rows(nodes, "a", DUE_TIMES) != [(0,)]
+
+        prepare_way_back(nodes)
+        with code_in(release):
+            nodes.come_back("a")
+            prices.check_pages(urls, prices.base)
+            processes.stop(children)
+            old = nodes.agents["a"]
+            prices.check_future(old, FAR_START, far_price)
+            price = prices.schedule(old)
+            prices.edit_rules(old)
+            prices.check_pages([node.site_url], price)
+            nodes.do("a", "raft_verify")
+        assert rows(nodes, "a", HALTED) == [("",)]
