@@ -35,13 +35,7 @@ from ..compat import django_request, is_uvicorn_stopping
 from ..live.cache import latest
 from ..storage.write_faults import is_fault_of_database
 from . import answers, fields, inputs
-from .long_polling import (
-    WAITERS,
-    NewChanges,
-    WaitingView,
-    require_of_this_cluster,
-    wait_for_change,
-)
+from .long_polling import WAITERS, NewChanges, WaitingView, require_of_this_cluster, wait_for_change
 from .openapi import operation
 from .problems import Problem, invalid
 

@@ -208,12 +208,7 @@ def check_flags_in_code(_config: RaftConfig) -> Iterator[CheckMessage]:
     I063: a template reads it as false or empty.
     I065: waffle ignores the further words, but here the page fails.
     """
-    from .source import (  # noqa: PLC0415 - rarely needed
-        project_files,
-        project_names,
-        template_names,
-        template_tags,
-    )
+    from .source import project_files, project_names, template_names, template_tags  # noqa: PLC0415 - rarely needed
 
     if schema.problems():
         return

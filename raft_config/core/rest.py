@@ -21,14 +21,7 @@ from dataclasses import replace
 from . import events
 from .election import check_quorum, may_campaign
 from .fencing import is_known_database, refusal_of
-from .messages import (
-    AppendEntries,
-    RequestPreVote,
-    RequestVote,
-    Rest,
-    WakeUp,
-    WakeUpResponse,
-)
+from .messages import AppendEntries, RequestPreVote, RequestVote, Rest, WakeUp, WakeUpResponse
 from .replication import handle_append_entries, send_heartbeats
 from .state import Follower, Leader, NodeState
 from .step_context import StepContext, longest_silence

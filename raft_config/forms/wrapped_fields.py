@@ -24,13 +24,7 @@ from ..schema.lists.list_syntax import is_json
 from ..schema.lists.list_text import ListText, at_line
 from ..schema.strict_json import parse_json, plain_value, validation_error
 from ..schema.typed_input.size import require_room_for_json
-from ..schema.typed_input.text import (
-    amount_and_unit,
-    parse_decimal,
-    parse_lines,
-    seconds_in,
-    write,
-)
+from ..schema.typed_input.text import amount_and_unit, parse_decimal, parse_lines, seconds_in, write
 from ..schema.value_types.kinds import json_text
 
 MAX_ROWS: Final = 20

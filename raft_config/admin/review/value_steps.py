@@ -17,15 +17,7 @@ from ...history.change_summary import summarize
 from ...history.comparison import Side, list_change, past_side_of, shown_items
 from ...history.timeline_text import PLAIN
 from ...live.setting_state import SettingState, state_in
-from ...schema import (
-    Setting,
-    declared,
-    display,
-    display_text,
-    present_name,
-    setting_of,
-    shorten,
-)
+from ...schema import Setting, declared, display, display_text, present_name, setting_of, shorten
 from ...schema.files import StoredFile, file_preview
 from ...schema.lists.list_changes import ListChange
 from ...schema.showing.differences import (

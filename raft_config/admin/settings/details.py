@@ -18,12 +18,7 @@ from ...approvals import requests
 from ...history import records
 from ...history.states import current_states, segment_uses
 from ...live.cache import latest
-from ...live.segment_uses import (
-    SegmentUse,
-    dependents,
-    list_problems,
-    same_for_everybody,
-)
+from ...live.segment_uses import SegmentUse, dependents, list_problems, same_for_everybody
 from ...live.setting_state import SettingState, is_take_back
 from ...rollouts.dismissals import TAKE_BACK_SECONDS, is_dismissed
 from ...rollouts.progress import RolloutStatus, status

@@ -12,13 +12,7 @@ from django.utils.translation import gettext_lazy
 
 from ...history import records
 from ...history.comments import ROLLOUT_ACTIONS, comment_in_words, expected_sentences
-from ...state_machine import (
-    ROLLOUTS,
-    ChangeRequest,
-    Command,
-    Note,
-    Origin,
-)
+from ...state_machine import ROLLOUTS, ChangeRequest, Command, Note, Origin
 from ...writing.admitting.gate import WITHOUT_APPROVAL
 from .times import in_words, moment
 

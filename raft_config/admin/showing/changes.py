@@ -18,14 +18,7 @@ from ...history.temporary_values import end_times
 from ...live.setting_state import state_in
 from ...node.node import get_node
 from ...schema import labels_of
-from ...state_machine import (
-    ROLLOUTS,
-    ChangeRequest,
-    Origin,
-    State,
-    Value,
-    is_internal,
-)
+from ...state_machine import ROLLOUTS, ChangeRequest, Origin, State, Value, is_internal
 from ...state_machine.state import Plan, Scheduled
 from ...state_machine.switching import changed_text
 from ...storage.rows import whole_schedule

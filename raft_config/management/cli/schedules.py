@@ -23,13 +23,7 @@ from .diffs import text_data, text_line
 from .terminal import Exit, Terminal, json_option, local_time, one_line, utc_time
 from .times import instant
 from .values import assigned_values, condition_options, with_given_conditions
-from .write_options import (
-    answer_cancellation,
-    catch_up,
-    plan_options,
-    write,
-    write_plan,
-)
+from .write_options import answer_cancellation, catch_up, plan_options, write, write_plan
 
 
 def _schedule(terminal: Terminal, _options: Namespace) -> Exit:

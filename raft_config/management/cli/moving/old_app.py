@@ -11,13 +11,7 @@ from typing import Final
 from django.utils.translation import gettext as _
 
 from ....checks.source.project_files import ProjectFiles, SourceFile, project_folders
-from ....checks.source.project_names import (
-    FLAG_WORDS,
-    WAFFLE,
-    FlagUse,
-    flag_uses_in,
-    flags_read_in,
-)
+from ....checks.source.project_names import FLAG_WORDS, WAFFLE, FlagUse, flag_uses_in, flags_read_in
 from ....checks.source.template_tags import lines_with_extra_words, without_comments
 from .constance_code import uses_that_differ
 
