@@ -42,7 +42,8 @@ class RaftSettings:
     """A snapshot is taken after this many bytes of applied commands, or earlier. It leaves out
     the history and the files once they exceed a quarter of this."""
     trailing_entries: int = 200
-    """How many entries before a snapshot are kept, for followers that are a little behind."""
+    """How many entries before a snapshot are kept, for followers that are a little behind.
+    `raft_snapshot` keeps none."""
     snapshot_chunk_bytes: int = 512 * 1024
     """A snapshot is sent in chunks of this size."""
     rest_interval_seconds: float = 0.0
