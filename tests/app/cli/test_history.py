@@ -93,6 +93,7 @@ def test_history_may_be_limited():
         (["--limit", "1"], ["TAX"]),
         (["--since", "2999-01-01"], []),
         (["--until", "2999-01-01", "NOTE", "TAX"], ["TAX", "NOTE"]),
+        (["--until", "9999-12-31", "NOTE", "TAX"], ["TAX", "NOTE"]),
     ]:
         assert [change["name"] for change in run("history", *words, "--json").json] == names, words
 

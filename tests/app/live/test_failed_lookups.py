@@ -282,10 +282,12 @@ def test_visitor_is_looked_up_before_a_rollback_which_still_happens(db, update_r
     assert Group.objects.count() == 1
 
 
-def test_other_misuse_of_a_transaction_is_an_outage(update_raft_config):
+def test_other_misuse_of_a_transaction_is_an_outage_and_rolls_nothing_back(db, update_raft_config):
     update_raft_config(CONTEXT=raising(transaction.TransactionManagementError))
-    with price({"plan is pro": 7}):
+    with price({"plan is pro": 7}), transaction.atomic():
+        Group.objects.create(name="kept")
         assert page() == 503
+    assert Group.objects.count() == 1
 
 
 # -- the first rule

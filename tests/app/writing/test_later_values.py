@@ -76,6 +76,11 @@ def test_one_of_two_temporary_values_cannot_be_made_permanent_alone():
     assert_refused(2, config.update, {"PAGE_SIZE": 80, "FEE": 6})
 
 
+def test_first_scheduled_value_must_fit_the_present_ones():
+    with pytest.raises(ValidationError, match=TOO_LARGE):
+        config.set("PAGE_SIZE", 80, apply_at=at(1))
+
+
 def test_scheduled_value_is_checked_against_the_values_of_its_own_time(wait):
     config.set("MAX_ITEMS", 100, apply_at=at(2))
     assert_refused(1, config.set, "PAGE_SIZE", 80, apply_at=at(1))
