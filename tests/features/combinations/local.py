@@ -18,6 +18,7 @@ from raft_config.admin.showing.wording import WORDING
 from raft_config.approvals.requested_change import plan_request
 from raft_config.exceptions import AwaitingApprovalError
 from raft_config.history.states import current_states
+from raft_config.history.timeline_text import PLAIN
 from raft_config.live.cache import latest
 from raft_config.node.node import get_node
 from raft_config.rollouts.changes import plan_action
@@ -86,8 +87,8 @@ class LocalNode:
             plan_action(name, action).effects()
         self.__getattr__("move_rollout")(interface, name, action)
 
-    def review(self, number):
-        plan_request(approvals.find_request(number)).effects()
+    def review(self, number, wording=PLAIN):
+        plan_request(approvals.find_request(number)).effects(wording=wording)
 
     def close(self):
         self._stack.close()
@@ -145,23 +146,32 @@ class NodeWithApprover(LocalNode):
 
         def request_and_approve(*arguments):
             before = _what_is_decided()
-            try:
-                call(*arguments)
-            except AwaitingApprovalError as waiting:
+            number = _request_filed_by(call, *arguments)
+            has_waited = number is not None
+            if has_waited:
                 assert _what_is_decided() == before, "a request has changed something"
                 authors = {consequence.text for consequence in self.said or ()}
-                self.review(waiting.number)
+                self.review(number, WORDING if arguments[0] == "admin" else PLAIN)
                 assert {consequence.text for consequence in self.said} >= authors, (
                     f"the author saw {authors}"
                 )
-                approvals.approve(waiting.number, user="bob")
-                has_waited = True
-            else:
-                has_waited = False
+                approvals.approve(number, user="bob")
             is_stop = arguments[-1] is True if name == "switch" else arguments[-1] in STOPS
             assert name == "go_back" or has_waited != is_stop, f"it has waited: {has_waited}"
 
         return request_and_approve
+
+
+def _request_filed_by(call, *arguments):
+    """Its number, or None. Python raises an error for a request, and the admin does not."""
+    earlier = approvals.open_requests()
+    try:
+        call(*arguments)
+    except AwaitingApprovalError as waiting:
+        return waiting.number
+    filed = [request.number for request in approvals.open_requests() if request not in earlier]
+    assert not filed or arguments[0] == "admin", "a request has passed for a saved change"
+    return filed[0] if filed else None
 
 
 def _what_is_decided():
