@@ -87,6 +87,15 @@ def test_place_may_name_a_rule_that_only_one_of_the_values_has():
     assert now_and_later() == ("staff: 1; plan is a: 0; plan is b: 1", "plan is b: 1; staff: 1")
 
 
+def test_removal_of_a_share_with_two_sizes_says_to_end_the_temporary_one():
+    config.LIMIT = Conditional(9, {"10 %": 1})
+    end_id = config.set("LIMIT", Conditional(9, {"50 %": 1}), expires_at=in_hours(2))
+    with pytest.raises(InvalidCommandError, match="end the temporary value first"):
+        config.remove_rule("LIMIT", "50 %")
+    proposals.end_now(end_id)
+    assert config.remove_rule("LIMIT", "10 %")
+
+
 def test_share_has_the_same_visitors_after_the_end():
     config.set("LIMIT", Conditional(8, {"10 %": 1}, salt="other"), expires_at=in_hours(2))
     config.set_rule("LIMIT", "50 %", 1)
