@@ -222,7 +222,7 @@ def test_twenty_processes_that_share_only_a_database_are_one_node(site):
     require_in_time("it is everywhere", heard[-1] - heard[0], 1)
 
     site.python(f"{AFTER}config.set('MAX_ITEMS', 70, expires_at=after(2))")
-    changes = 'SELECT new_text FROM raft_config_change ORDER BY "index"'
+    changes = "SELECT new_text FROM raft_config_change WHERE name = 'MAX_ITEMS' ORDER BY \"index\""
     until(lambda: len(site.sql(changes)) >= 3)
 
     made = float(site.python(f"{AFTER}config.MAX_ITEMS = 21; print(after(0).timestamp())"))
