@@ -385,8 +385,9 @@ def test_schedule_is_followed_without_the_database(go_to, signals):
     assert config.FEE == 50
     watcher.listen()
     with failing_database():
-        go_to(1, can_write=True)
+        # This comes first, or the watcher's thread may find a short outage and begin to wait.
         latest().refresher._loader.confirmed_at -= 60
+        go_to(1, can_write=True)
         assert config.FEE == 150
         watcher._announce_if_changed()
     assert signals[-1] == ("FEE", 150, "expiry")
