@@ -10,9 +10,7 @@ from contextlib import contextmanager, suppress
 from contextvars import Context, ContextVar, copy_context
 from typing import Any, Final, Generic, TypeVar
 
-from django.db import connections
-
-from .connections import close
+from .connections import close_used_connections
 from .forks import fork_gate, is_about_to_fork
 from .sqlite_forks import guard_this_thread
 
@@ -52,9 +50,7 @@ def start_thread(name: str, target: Callable[..., object], *arguments: object) -
             target(*arguments)
         finally:
             if not has_green_threads():  # the OS thread outlives a green thread
-                for connection in connections.all(initialized_only=True):
-                    if connection.connection is not None:
-                        close(connection)
+                close_used_connections()
                 fork_gate.note_exit()
 
     thread = threading.Thread(target=run, name=name, daemon=True)
