@@ -182,7 +182,10 @@ def test_parent_and_child_both_poll_after_a_fork(database, monkeypatch):
 
 
 FORKING = """
-import os, django
+import os, sys, warnings, django
+# These releases also count a thread that starts after the fork: python/cpython#137109.
+if (3, 13) <= sys.version_info < (3, 13, 10) or sys.version_info[:3] == (3, 14, 0):
+    warnings.filterwarnings("ignore", ".*is multi-threaded, use of fork")
 # Hooks run in reverse order, so this one runs after ours.
 os.register_at_fork(before=lambda: print(len(os.listdir("/proc/self/task")), flush=True))
 django.setup()
