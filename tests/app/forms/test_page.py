@@ -6,7 +6,6 @@ import sys
 from types import ModuleType
 
 import pytest
-import rest_framework
 from django.apps import apps
 from django.contrib import admin
 from django.contrib.auth.models import Group, Permission, User
@@ -126,7 +125,6 @@ def test_own_check_replaces_the_permission(client, ada):
     assert config.BANNER == "Sale"
 
 
-@pytest.mark.skipif(rest_framework.VERSION == "3.15.0", reason="the recipe needs DRF 3.15.1")
 def test_serializer_saves_only_what_differs(client, ada):
     assert client.get("/api/shop/").status_code == 403
     grant(ada, "change_group_shop", is_staff=True)
